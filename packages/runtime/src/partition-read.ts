@@ -60,6 +60,10 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
   const lastStableOffset = log.lastStableOffset(highWatermark);
   const isCommitted = range.isolationLevel === 'read_committed';
   const endOffset = isCommitted ? lastStableOffset : highWatermark;
+  // Data below the end offset is committed and stays valid. For newer data, the client must find the current leader. This comes before the
+  // range check: the next leader may have the offset, and OFFSET_OUT_OF_RANGE would make the consumer reset its position.
+  const isolation = range.offset >= endOffset ? partition.isolation : undefined;
+  if (isolation !== undefined) return fetchFailure(named, isolation, partition);
   // Offsets between the high watermark and the log end offset exist but are not readable yet.
   if (range.offset > log.logEndOffset || range.offset < log.logStartOffset) {
     const message = `offset ${range.offset} is outside the range ${log.logStartOffset} to ${highWatermark} of ${partitionName(partition.topic, partition.index)}`;
@@ -79,9 +83,6 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     sizeBytes: 0,
     nextOffset: range.offset,
   };
-  // Data below the end offset is committed and stays valid. For newer data, the client must find the current leader.
-  const isolation = range.offset >= endOffset ? partition.isolation : undefined;
-  if (isolation !== undefined) return fetchFailure(named, isolation, partition);
   if (range.offset >= endOffset || (range.maxBytes <= 0 && !range.atLeastOne)) return empty;
   const options = { maxBytes: range.maxBytes, upTo: endOffset, atLeastOne: range.atLeastOne };
   const answer = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);

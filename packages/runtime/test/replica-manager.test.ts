@@ -188,6 +188,15 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     session.close();
   });
 
+  it('redirects clients that ask for an offset above its log, because the next leader may have it', async () => {
+    await committed();
+    const asked = async (): Promise<unknown> =>
+      (await node.clock.settle(node.poll([from('t', 5)], 60_000))).outcomes[0]?.failure?.error;
+    expect(await asked()).to.equal('OFFSET_OUT_OF_RANGE');
+    await lose();
+    expect(await asked()).to.equal('NOT_LEADER_OR_FOLLOWER');
+  });
+
   it('returns the log start offset, but not the end offset, which may be outdated', async () => {
     await committed();
     const asked = async (kind: 'start' | 'end'): Promise<unknown> => {
