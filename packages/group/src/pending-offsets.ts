@@ -3,7 +3,7 @@
 //
 // Contract: an offset that is committed or deleted without a transaction replaces pending ones, because the later change counts.
 
-import { Timeline } from '@tidemark/core';
+import { Timeline, type PartitionIndex } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { GroupRecord, PendingOffset, PendingOffsetRecord } from './group-record.ts';
 import type { TopicPartition } from './group-request.ts';
@@ -64,7 +64,10 @@ export class PendingOffsets {
       .map(({ groupId, producerId, place }) => tombstone(groupId, producerId, place));
   }
 
-  /** Ends a transaction: the records for its offsets, or for some of them if all have more than about `maxBytes`. */
+  /**
+   * Ends a transaction: the records for its offsets, or for some of them if all have more than about `maxBytes`. There is always a record, so
+   * that the response waits for a commit. An earlier end may not be committed yet, and a replaced coordinator may not know the offsets.
+   */
   end(
     producerId: number,
     isMeant: (value: PendingOffset) => boolean,
@@ -81,18 +84,8 @@ export class PendingOffsets {
       if (commit) records.push({ type: 'offset', groupId, ...parseOffsetKey(place), value: value.offset });
       records.push(tombstone(groupId, producerId, place));
     }
+    if (records.length === 0) records.push(tombstone(NO_GROUP, producerId, NO_PLACE));
     return { records, isDone: true };
-  }
-
-  /** Whether the end of this transaction is written but not committed. */
-  isEnding(producerId: number): boolean {
-    if (!this.#offsets.hasPending) return false;
-    for (const owner of this.#offsets.committedOwners()) {
-      for (const key of this.#offsets.committed(owner).keys()) {
-        if (parseKey(key).producerId === producerId && !this.#offsets.latest(owner).has(key)) return true;
-      }
-    }
-    return false;
   }
 
   #all() {
@@ -109,6 +102,9 @@ export class PendingOffsets {
 /** Upper bound for a record without its strings. */
 const RECORD_BYTES = 128;
 const MAX_UNIT_BYTES = 3;
+/** No offset has this key, so its tombstone changes nothing. */
+const NO_GROUP = '' as GroupId;
+const NO_PLACE = offsetKey({ topic: '', partition: 0 as PartitionIndex });
 
 function parseKey(key: string): { readonly producerId: number; readonly place: string } {
   const colon = key.indexOf(':');

@@ -141,13 +141,26 @@ describe('offsets in a transaction', () => {
     expect(scene.end('commit', 1)).to.equal('no reply');
     expect(scene.offset).to.equal('1, pending');
     // This response must not overtake the first one.
-    expect(scene.end('commit', 1)).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
+    expect(scene.end('commit', 1)).to.equal('no reply');
     scene.coordinator.failHeld('NOT_LEADER_OR_FOLLOWER', 0);
     scene.coordinator.commitsAtOnce = true;
     scene.replies.length = 0;
     expect(scene.offset).to.equal('1, pending');
     expect(scene.end('commit', 1)).to.equal('ok');
     expect(scene.offset).to.equal('5');
+  });
+
+  it('are not reported as dropped before that is committed, even if they were never committed', () => {
+    scene.coordinator.commitsAtOnce = false;
+    scene.commit(5, 0);
+    expect(scene.end('abort', 1)).to.equal('no reply');
+    // The next coordinator may have the offsets without their end.
+    expect(scene.end('abort', 1)).to.equal('no reply');
+  });
+
+  it('are not reported as ended by a replaced coordinator, which does not know them and cannot commit', () => {
+    scene.coordinator.commitsAtOnce = false;
+    expect(scene.end('commit', 1)).to.equal('no reply');
   });
 
   it('need the current generation if the consumer is named', () => {
