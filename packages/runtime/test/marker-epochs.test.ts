@@ -22,6 +22,13 @@ describe('MarkerEpochs', () => {
     expect(epochs.checkOffsets(8, 1), 'another producer').to.equal(undefined);
   });
 
+  it('still rejects them after a late copy of an earlier marker', () => {
+    const epochs = new MarkerEpochs();
+    epochs.check(marker(3));
+    expect(epochs.check(marker(2))).to.equal(undefined);
+    expect(epochs.checkOffsets(7, 2)?.error).to.equal('INVALID_PRODUCER_EPOCH');
+  });
+
   it('rejects markers of a replaced coordinator', () => {
     const epochs = new MarkerEpochs();
     epochs.check(marker(2, 5));

@@ -16,8 +16,10 @@ export class MarkerEpochs {
 
   /** Returns TRANSACTION_COORDINATOR_FENCED if a newer coordinator has already sent a marker for this producer. */
   check({ producerId, producerEpoch, coordinatorEpoch }: TransactionMarker): Failure | undefined {
-    if (coordinatorEpoch < (this.#epochs.get(producerId)?.coordinatorEpoch ?? -1))
-      return failure('TRANSACTION_COORDINATOR_FENCED');
+    const latest = this.#epochs.get(producerId);
+    if (coordinatorEpoch < (latest?.coordinatorEpoch ?? -1)) return failure('TRANSACTION_COORDINATOR_FENCED');
+    // A marker whose request timed out can arrive after that of the next transaction.
+    if (producerEpoch < (latest?.producerEpoch ?? -1)) return undefined;
     this.#epochs.delete(producerId);
     this.#epochs.set(producerId, { producerEpoch, coordinatorEpoch });
     const [oldest] = this.#epochs.keys();
