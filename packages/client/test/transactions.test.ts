@@ -9,7 +9,7 @@ import type { Producer, ProducerConfigOptions, Transaction } from '@tidemark/cli
 import type { ErrorName } from '@tidemark/core';
 import { batchBaseSequence, batchProducerEpoch } from '@tidemark/record';
 import { controlBatch } from './batches.ts';
-import { numbered, rejection, startFixture } from './fixture.ts';
+import { numbered, pollValues, rejection, startFixture } from './fixture.ts';
 import type { Fixture } from './fixture.ts';
 import { GroupStory, valuesOf } from './group-story.ts';
 import { quiet, until } from './test-clock.ts';
@@ -336,6 +336,18 @@ describe('offsets in a transaction', () => {
     expect(transactions.requests).to.deep.equal(['init', 'offsets', 'commit']);
     await producer.transaction((tx) => tx.sendOffsets(consumer.groupMetadata(), [orders(1)]));
     expect(transactions.offsets.at(-1)).to.deep.equal({ epoch: 1, offset: 1, generation: generationId });
+  });
+
+  it('are also sent if the consumer reads below the committed offset', async () => {
+    story.place(0, 'a', 'b', 'c');
+    const consumer = story.member({ 'enable.auto.commit': false });
+    consumer.subscribe(['orders']);
+    await story.read(consumer, 3);
+    await producer.transaction((tx) => tx.sendOffsets(consumer));
+    consumer.seek(orders(0), 'start');
+    expect(await pollValues(consumer, 1)).to.deep.equal(['a']);
+    await producer.transaction((tx) => tx.sendOffsets(consumer));
+    expect(fixture.cluster.transactions.offsets.map(({ offset }) => offset)).to.deep.equal([3, 1]);
   });
 
   describe('are not lost if the transaction is repeated without seekToCommitted()', () => {

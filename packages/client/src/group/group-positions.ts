@@ -59,7 +59,9 @@ export class GroupPositions {
   unsaved(): OffsetToCommit[] {
     return this.all(() => false).filter((each) => {
       const deliveredEnd = this.#options.fetcher.partition(each)?.deliveredEnd ?? -1;
-      return deliveredEnd > (this.#last(each) ?? -1);
+      const last = this.#last(each) ?? -1;
+      // After a seek or a reset, the consumer may read below the committed offset.
+      return deliveredEnd > last || (deliveredEnd >= 0 && each.offset < last);
     });
   }
 
