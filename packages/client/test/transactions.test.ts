@@ -350,6 +350,24 @@ describe('offsets in a transaction', () => {
     expect(fixture.cluster.transactions.offsets.map(({ offset }) => offset)).to.deep.equal([3, 1]);
   });
 
+  it('are sent again if seekToCommitted() was called while they were on their way', async () => {
+    story.place(0, 'a', 'b');
+    const consumer = story.member({ 'enable.auto.commit': false });
+    consumer.subscribe(['orders']);
+    await story.read(consumer, 2);
+    const failed = producer.transaction(async (tx) => {
+      const sending = tx.sendOffsets(consumer);
+      consumer.seekToCommitted();
+      await sending;
+      throw new Error('the application has failed');
+    });
+    await rejection(failed);
+    expect(valuesOf(await story.read(consumer, 2))).to.deep.equal(['a', 'b']);
+    await producer.transaction((tx) => tx.sendOffsets(consumer));
+    const { requests } = fixture.cluster.transactions;
+    expect(requests).to.deep.equal(['init', 'offsets', 'abort', 'offsets', 'commit']);
+  });
+
   describe('are not lost if the transaction is repeated without seekToCommitted()', () => {
     let consumer: ReturnType<GroupStory['member']>;
     beforeEach(async () => {

@@ -59,6 +59,8 @@ export class TransactionalOffsets {
     const seeks = this.#seeks;
     const sent = due.map((offset) => ({ offset, partition: fetcher.partition(offset) }));
     await commits.commit(due, { timeoutMs }, producer);
+    // The consumer reads these records again, so the next transaction must contain their offsets.
+    if (seeks !== this.#seeks) for (const offset of due) commits.forget(offset);
     return () => {
       if (seeks !== this.#seeks) return;
       for (const { offset, partition } of sent) this.#notCommitted(offset, partition);
