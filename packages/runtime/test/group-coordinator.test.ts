@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Offset } from '@tidemark/core';
+import type { Offset, PartitionIndex, ProducerEpoch, ProducerId } from '@tidemark/core';
 import { encodeGroupRecord, GroupShard, type GroupId, type InstanceId, type MemberId } from '@tidemark/group';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
 import type { AskingOf } from '@tidemark/runtime';
@@ -417,10 +417,14 @@ describe('a broker that becomes group coordinator', () => {
     node.decide({ isr: [1] });
     await node.clock.advance(10);
     const joined = (whileJoining: () => void) =>
-      node.groups.joined('g' as GroupId, () => {
-        whileJoining();
-        return Promise.resolve(undefined);
-      });
+      node.groups.joined(
+        'g' as GroupId,
+        () => {
+          whileJoining();
+          return Promise.resolve(undefined);
+        },
+        7 as ProducerId,
+      );
     expect(await joined(() => undefined)).to.equal(undefined);
     const late = await joined(() => {
       node.decide({ leader: 2 });
@@ -428,6 +432,20 @@ describe('a broker that becomes group coordinator', () => {
     });
     expect(late?.error).to.equal('NOT_COORDINATOR');
     expect((await joined(() => undefined))?.error).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
+  });
+
+  it('refuses offsets of an older client whose transaction ended while the group joined it', async () => {
+    node = await GroupNode.start();
+    const producerId = 7 as ProducerId;
+    const joinedDuringMarker = async (transactionVersion: 0 | 2): Promise<unknown> => {
+      const epochs = { producerEpoch: 1 as ProducerEpoch, coordinatorEpoch: 0 };
+      const marker = { producerId, ...epochs, transactionVersion, committed: false };
+      const end = () => node.groups.endTransaction(0 as PartitionIndex, marker);
+      return (await node.clock.settle(node.groups.joined('g' as GroupId, end, producerId)))?.error;
+    };
+    expect(await joinedDuringMarker(0)).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
+    // Newer clients begin their next transaction while the markers of the previous one are being written.
+    expect(await joinedDuringMarker(2)).to.equal(undefined);
   });
 
   it('skips control batches', async () => {

@@ -9,6 +9,7 @@ import {
   type Failure,
   type PartitionIndex,
   type Prng,
+  type ProducerId,
   type TopicId,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
@@ -123,11 +124,24 @@ export class GroupCoordinator {
    * meantime: the transaction may have ended, and only the coordinator that received its marker knows that. If offsets were stored now, the
    * end of the producer's next transaction would replace newer ones with them.
    */
-  async joined(groupId: GroupId, join: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
+  async joined(
+    groupId: GroupId,
+    join: () => Promise<Failure | undefined>,
+    producerId: ProducerId,
+  ): Promise<Failure | undefined> {
     const served = this.#coordinator.find(groupId);
-    const refused = isFailure(served) ? served : (served.refusal() ?? (await join()));
-    if (refused !== undefined || this.#coordinator.find(groupId) === served) return refused;
-    return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
+    if (isFailure(served)) return served;
+    const before = served.latestMarker(producerId);
+    const refused = served.refusal() ?? (await join());
+    if (refused !== undefined) return refused;
+    if (this.#coordinator.find(groupId) !== served) {
+      return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
+    }
+    // Older clients keep their epoch, so only the transaction coordinator can tell whether the marker has ended this transaction.
+    const marker = served.latestMarker(producerId);
+    if (marker === before || marker?.transactionVersion === 2) return undefined;
+    const message = 'a transaction of this producer ended while the group joined it: try again';
+    return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
   }
 
   /** Committed offsets of the given partitions. `undefined` selects all committed offsets of the group in existing topics. */

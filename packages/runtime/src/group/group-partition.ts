@@ -2,7 +2,7 @@
 // the size of a batch.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { failure, type Failure, type ShardTime, type TopicId } from '@tidemark/core';
+import { failure, type Failure, type ProducerId, type ShardTime, type TopicId } from '@tidemark/core';
 import { GroupShard, type GroupDescription, type GroupId, type GroupOutput } from '@tidemark/group';
 import type { DeletedTopic, DeleteGroupRequest, GroupRequest, GroupSettings } from '@tidemark/group';
 import type { GroupSummary, GroupTypes, MemberId, OffsetPlace } from '@tidemark/group';
@@ -124,6 +124,11 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
 
   list(): { readonly ok: true; readonly groups: readonly GroupSummary[] } | Failure {
     return this.refusal() ?? this.#shard.list();
+  }
+
+  /** See `MarkerEpochs.latest`. */
+  latestMarker(producerId: ProducerId): TransactionMarker | undefined {
+    return this.#markerEpochs.latest(producerId);
   }
 
   /** Makes the offsets of a transaction visible or drops them. Resolves with undefined when that is committed. */

@@ -8,20 +8,24 @@ import type { TransactionMarker } from '../transactions.ts';
 /** A late marker arrives within seconds, so that the latest producers are enough. */
 const MAX_PRODUCERS = 10_000;
 
-type Epochs = Pick<TransactionMarker, 'coordinatorEpoch' | 'producerEpoch'>;
-
 export class MarkerEpochs {
-  /** The epochs of the latest marker by producer. The latest markers are last. */
-  readonly #epochs = new Map<ProducerId, Epochs>();
+  /** The latest marker by producer. The latest markers are last. */
+  readonly #epochs = new Map<ProducerId, TransactionMarker>();
+
+  /** Returns another object after each marker of the producer, also after a repeated one. */
+  latest(producerId: ProducerId): TransactionMarker | undefined {
+    return this.#epochs.get(producerId);
+  }
 
   /** Returns TRANSACTION_COORDINATOR_FENCED if a newer coordinator has already sent a marker for this producer. */
-  check({ producerId, producerEpoch, coordinatorEpoch }: TransactionMarker): Failure | undefined {
+  check(marker: TransactionMarker): Failure | undefined {
+    const { producerId, producerEpoch, coordinatorEpoch } = marker;
     const latest = this.#epochs.get(producerId);
     if (coordinatorEpoch < (latest?.coordinatorEpoch ?? -1)) return failure('TRANSACTION_COORDINATOR_FENCED');
     // A marker whose request timed out can arrive after that of the next transaction.
     if (producerEpoch < (latest?.producerEpoch ?? -1)) return undefined;
     this.#epochs.delete(producerId);
-    this.#epochs.set(producerId, { producerEpoch, coordinatorEpoch });
+    this.#epochs.set(producerId, { ...marker });
     const [oldest] = this.#epochs.keys();
     if (this.#epochs.size > MAX_PRODUCERS) this.#epochs.delete(oldest!);
     return undefined;

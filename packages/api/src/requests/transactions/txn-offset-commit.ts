@@ -29,10 +29,10 @@ export const txnOffsetCommit = defineRequest({
     call: Call,
   ): Promise<TxnOffsetCommitResponse> {
     const groupId = groupIdOf(request.groupId);
+    const { producerId, producerEpoch } = producerOf(request);
     // Only the coordinator of the group may add it to the transaction.
-    const refused = await context.groups.joined(groupId, () => join(context, request));
+    const refused = await context.groups.joined(groupId, () => join(context, request), producerId);
     if (refused !== undefined) return { error: failureDetail(refused) };
-    const { producerId, producerEpoch } = request;
     const response = await askedGroup<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
       ...{ groupId, producer: { producerId, producerEpoch } },
