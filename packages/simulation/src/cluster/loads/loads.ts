@@ -21,12 +21,15 @@ export interface Loads {
   readonly clients?: ClientLoadOptions | undefined;
 }
 
-/** Work of production clients that a run can be limited to. */
-export const clientJobs = ['copies', 'queue', 'later'] as const;
+/** Work of production clients that a run can be limited to. `all`: the other three at the same time. */
+export const clientJobs = ['copies', 'queue', 'later', 'all'] as const;
 export type ClientJob = (typeof clientJobs)[number];
 
 /** Which runs have production clients. `drawn`: one in four. A job: all, and they do little else. */
 export type ClientShare = 'never' | 'drawn' | 'always' | ClientJob;
+
+/** Enough commands to keep the metadata changing. With the drawn ones, a run with all jobs would spend much of its time on them. */
+const FEW_COMMANDS = { clients: 1, pauseMs: 400 };
 
 export function drawLoads(prng: SimPrng, share: ClientShare = 'drawn'): Loads {
   const loads = {
@@ -49,12 +52,13 @@ export function drawLoads(prng: SimPrng, share: ClientShare = 'drawn'): Loads {
   const drawJob = <T>(job: ClientJob, draw: (prng: SimPrng) => T): T | undefined => {
     const jobPrng = prng.fork(job);
     const isDrawn = !jobPrng.chance(2);
-    return (only === undefined ? isDrawn : only === job) ? draw(jobPrng) : undefined;
+    return (only === undefined ? isDrawn : only === job || only === 'all') ? draw(jobPrng) : undefined;
   };
   const copies = drawJob('copies', drawCopies);
   const protocol = (['classic', 'consumer', 'consumer', 'both'] as const)[prng.fork('protocol').below(4)]!;
   return {
     ...{ ...loads, records, groups: { ...loads.groups, groups: 0 } },
+    ...(only === 'all' ? { commands: { ...loads.commands, ...FEW_COMMANDS }, upkeep: undefined } : {}),
     clients: {
       ...(only === undefined ? clients : { ...clients, topics: 0 }),
       copies,
