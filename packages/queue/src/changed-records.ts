@@ -2,6 +2,8 @@
 
 import type { ShardTime } from '@tidemark/core';
 import type { Holds } from './holds.ts';
+import type { Inspection } from './inspection.ts';
+import type { JoinedRun } from './joined-runs.ts';
 import { causeOf } from './dead-letters.ts';
 import {
   ACKNOWLEDGED,
@@ -23,13 +25,15 @@ const stepped = (ms: number): number => Math.ceil(ms / STEP_MS) * STEP_MS;
 export class ChangedRecords {
   readonly #states: RecordStates;
   readonly #holds: Holds;
+  readonly #inspection: Pick<Inspection, 'storedRuns'>;
   /** In the order of the changes. May overlap. */
   #ranges: { first: number; last: number }[] = [];
   #storedStart: number;
 
-  constructor(states: RecordStates, holds: Holds) {
+  constructor(states: RecordStates, holds: Holds, inspection: Pick<Inspection, 'storedRuns'>) {
     this.#states = states;
     this.#holds = holds;
+    this.#inspection = inspection;
     this.#storedStart = states.start;
   }
 
@@ -51,21 +55,25 @@ export class ChangedRecords {
     for (const { first, last } of ranges) {
       at = Math.max(at, first);
       while (at <= last && at < end) {
-        const run = this.#states.runAt(at, last);
-        append(batches, this.#stored(run, time));
-        at = run.last + 1;
+        for (const run of this.#inspection.storedRuns(at, last)) {
+          append(batches, this.#stored(run, time));
+          at = run.last + 1;
+        }
       }
     }
     const completeCount = this.#states.total(ACKNOWLEDGED) + this.#states.total(ARCHIVED);
     return { startOffset: start, completeCount, batches };
   }
 
-  #stored({ first, last, state, count, hold }: Run, { nowMs, timestampMs }: ShardTime): StateBatch {
+  #stored(
+    { first, last, state, count, hold, acknowledgedPriority }: JoinedRun,
+    { nowMs, timestampMs }: ShardTime,
+  ): StateBatch {
     const range = { firstOffset: first, lastOffset: last, deliveryCount: count };
     switch (state) {
       case AVAILABLE:
       case BLOCKED:
-        return { ...range, state: 'available' };
+        return { ...range, state: 'available', ...(acknowledgedPriority && { acknowledgedPriority }) };
       case ACQUIRED:
       case WAITING: {
         const { deadlineMs, member } = this.#holds.get(hold);

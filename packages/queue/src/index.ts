@@ -4,7 +4,7 @@ export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './inspection.ts';
 export type { KeyedRecords } from './key-order.ts';
-export type { PrioritizedRecords } from './priority-levels.ts';
+export type { PrioritizedRecords } from './prioritized-records.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
 export { SharePartition, type SharePartitionSettings, type SharePartitionStatus } from './share-partition.ts';
 export {

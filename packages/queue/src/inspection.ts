@@ -2,11 +2,13 @@
 // expiring records or priorities. Records are inspected in the order of their
 // offsets, and again when another broker becomes the leader.
 
-import type { ShardTime } from '@tidemark/core';
+import { invariant, type ShardTime } from '@tidemark/core';
 import type { OffsetRange, ReadRecords } from './acquisition.ts';
 import { Expirations, type ExpiringRecords } from './expirations.ts';
+import { JoinedBatches, type JoinedRun } from './joined-runs.ts';
 import { KeyOrder, type KeyedRecords } from './key-order.ts';
-import { PriorityLevels, type PrioritizedRecords } from './priority-levels.ts';
+import type { PrioritizedRecords } from './prioritized-records.ts';
+import { PriorityLevels } from './priority-levels.ts';
 import {
   ACQUIRED,
   AVAILABLE,
@@ -33,6 +35,7 @@ export interface InspectedRecords {
 
 /** What is known about the records in the window. */
 export class Inspection {
+  readonly joined: JoinedBatches;
   readonly #states: RecordStates;
   /** Records from here on are not delivered until they have been inspected. Infinity if the group does not need that. */
   #endOffset: number;
@@ -42,6 +45,7 @@ export class Inspection {
 
   constructor(states: RecordStates, isNeeded: boolean) {
     this.#states = states;
+    this.joined = new JoinedBatches(states);
     this.#endOffset = isNeeded ? states.start : Infinity;
   }
 
@@ -60,6 +64,22 @@ export class Inspection {
     return this.#expirations?.nextDeadlineMs ?? Infinity;
   }
 
+  get hasPriorities(): boolean {
+    return this.#levels !== undefined;
+  }
+
+  /** About the number of batches in the stored state, but not less. */
+  countBatches(): number {
+    const states = this.#states;
+    if (this.#levels === undefined) return states.countRuns();
+    return this.#levels.countBatches() + states.countRuns(this.#endOffset);
+  }
+
+  /** The runs to store after a record in the window has changed: at least its own, up to `last`, and maybe others before and after it. */
+  storedRuns(first: number, last: number): readonly JoinedRun[] {
+    return this.#levels?.joinedAround(first) ?? [this.#states.runAt(first, last)];
+  }
+
   /** The available record to deliver next. */
   get firstAvailable(): number | undefined {
     return this.#levels === undefined ? this.#states.firstAvailable : this.#levels.firstAvailable;
@@ -70,8 +90,8 @@ export class Inspection {
     const levels = this.#levels;
     const first = levels?.firstAvailable;
     if (levels === undefined || first === undefined) return undefined;
-    const least = levels.levelOf(first);
-    return (offset) => levels.levelOf(offset) >= least;
+    const least = levels.levelOf(first)!;
+    return (offset) => (levels.levelOf(offset) ?? 0) >= least;
   }
 
   /** Forgets everything. The records have to be inspected again if the group needs that. */
@@ -86,6 +106,10 @@ export class Inspection {
   /** The records must be in the window. */
   add({ endOffset, keyed, expiring, prioritized }: InspectedRecords, time: ShardTime): void {
     const states = this.#states;
+    if (!this.joined.isEmpty) {
+      invariant(prioritized !== undefined, 'records of joined batches are inspected for their priorities');
+      this.joined.resolve(endOffset, prioritized);
+    }
     if (keyed !== undefined) {
       this.#order ??= new KeyOrder(states, (run, state) => this.#levels?.changed(run, state));
       this.#order.add(keyed);

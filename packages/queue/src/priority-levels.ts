@@ -3,38 +3,46 @@
 // With aging, a record counts as older by a fixed time for each level, and the oldest one is first. So a record with a low priority waits only
 // for those that arrive during a limited time. The age is known for blocks of 1024 offsets, not for each record.
 
-import { AVAILABLE, type RecordStates, type Run } from './record-states.ts';
-
-/** The priorities of records that were inspected, from 0 to 9. */
-export interface PrioritizedRecords {
-  /** Records that are not listed have the default priority 4. */
-  readonly offsets: readonly number[];
-  readonly levels: readonly number[];
-  /** When the first of the inspected records was written, in ms since the Unix epoch. -1: there is none. */
-  readonly timestampMs: number;
-  /** How much older a record counts for each level, in ms. Infinity: a higher level is always first. */
-  readonly agingMs: number;
-}
+import { joinRuns, type JoinedRun } from './joined-runs.ts';
+import { DEFAULT_LEVEL, LEVELS, type PrioritizedRecords } from './prioritized-records.ts';
+import { ACKNOWLEDGED, AVAILABLE, type RecordStates, type Run } from './record-states.ts';
 
 interface Block {
-  /** The level of each record, plus 1. 0: not inspected. */
-  readonly levels: Uint8Array;
+  readonly index: number;
+  /** The level of each record, plus 1. 0: not inspected, or there is no record. */
+  levels: Uint8Array;
   /** Number of available records by level. */
-  readonly available: Uint16Array;
+  readonly available: number[];
   /** When the first record was written. -1: no record yet. */
   timestampMs: number;
+  /** The number of its batches in the stored state, when they were last counted. */
+  batches: number;
 }
 
-const LEVELS = 10;
-const DEFAULT_LEVEL = 4;
 const BLOCK = 1024;
-/** Includes the states of the records, because the window is long with priorities. */
-const BLOCK_BYTES = 8 * BLOCK;
+/** The objects of a block, here and in `RecordStates`. */
+const BLOCK_BYTES = 320;
+/** Levels and states of a block with several priorities. Other blocks have states of their own only while they are being delivered. */
+const MIXED_BYTES = 2 * BLOCK + 400;
+/** Never written. Complete blocks with only one level share these. */
+const UNIFORM: readonly Uint8Array[] = Array.from({ length: LEVELS }, (_, level) =>
+  new Uint8Array(BLOCK).fill(level + 1),
+);
 
 export class PriorityLevels {
   readonly #states: RecordStates;
-  /** In the order of their offsets. */
+  /** In the order of their offsets, without gaps. */
   readonly #blocks = new Map<number, Block>();
+  /** Number of available records by level. */
+  readonly #available = Array.from({ length: LEVELS }, () => 0);
+  /** By level: no earlier block has available records. */
+  readonly #firstBlocks = Array.from({ length: LEVELS }, () => Infinity);
+  /** Blocks whose `batches` are outdated. */
+  readonly #uncounted = new Set<Block>();
+  #batches = 0;
+  #mixedBlocks = 0;
+  /** The offset after the last record that was added. */
+  #end = 0;
   #agingMs = Infinity;
   /** The result of `firstAvailable` since the last change. */
   #first: { readonly offset: number | undefined } | undefined;
@@ -44,32 +52,47 @@ export class PriorityLevels {
   }
 
   get sizeBytes(): number {
-    return this.#blocks.size * BLOCK_BYTES;
+    return this.#blocks.size * BLOCK_BYTES + this.#mixedBlocks * MIXED_BYTES;
   }
 
   /** Adds the records from `first` to `last`, after all earlier ones. They must be in the window. */
-  add(first: number, last: number, { offsets, levels, timestampMs, agingMs }: PrioritizedRecords): void {
+  add(
+    first: number,
+    last: number,
+    { offsets, levels, absent, timestampMs, agingMs }: PrioritizedRecords,
+  ): void {
+    if (first > last) return;
     this.#first = undefined;
     this.#agingMs = agingMs;
+    this.#end = last + 1;
     for (let at = first; at <= last;) {
       const block = this.#open(at, timestampMs);
       const end = Math.min(last + 1, at - (at % BLOCK) + BLOCK);
       block.levels.fill(DEFAULT_LEVEL + 1, at % BLOCK, end - at + (at % BLOCK));
+      this.#uncounted.add(block);
       at = end;
     }
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      if (offset >= first) this.#open(offset, timestampMs).levels[offset % BLOCK] = levels[at]! + 1;
+      if (offset >= first) this.#blockOf(offset)!.levels[offset % BLOCK] = levels[at]! + 1;
     }
-    for (let at = first; at <= last;) {
-      const run = this.#states.runAt(at, last);
-      if (run.state === AVAILABLE) this.#count(run, 1);
-      at = run.last + 1;
+    for (const { firstOffset, lastOffset } of absent) {
+      for (const run of this.#runs(Math.max(first, firstOffset), lastOffset)) {
+        // Others were delivered before they were removed from the log.
+        if (run.state !== ACKNOWLEDGED) continue;
+        this.#blockOf(run.first)!.levels.fill(0, run.first % BLOCK, (run.last % BLOCK) + 1);
+      }
     }
+    for (const run of this.#runs(first, last)) if (run.state === AVAILABLE) this.#count(run, 1);
+    for (let index = indexOf(first); index < indexOf(last + 1); index++)
+      this.#share(this.#blocks.get(index)!);
   }
 
   /** Called after the state of a run has changed to `state`. */
   changed(run: Run, state: Run['state']): void {
+    const block = this.#blockOf(run.first);
+    if (block === undefined) return;
+    this.#uncounted.add(block);
     if (run.state === state) return;
     if (run.state === AVAILABLE) this.#count(run, -1);
     else if (state === AVAILABLE) this.#count(run, 1);
@@ -81,69 +104,135 @@ export class PriorityLevels {
     return this.#first.offset;
   }
 
-  /** The priority of a record. 0 if it was not inspected. */
-  levelOf(offset: number): number {
-    return Math.max(0, (this.#blocks.get(Math.floor(offset / BLOCK))?.levels[offset % BLOCK] ?? 0) - 1);
+  /** The priority of a record. Undefined if it was not inspected, or if there is no record at this offset. */
+  levelOf(offset: number): number | undefined {
+    return levelIn(this.#blockOf(offset), offset);
+  }
+
+  /** How to store the inspected records around this one, which is in the window. Undefined if it was not inspected. */
+  joinedAround(offset: number): readonly JoinedRun[] | undefined {
+    const block = offset < this.#end ? this.#blockOf(offset) : undefined;
+    return block && this.#joined(block);
+  }
+
+  /** About the number of batches that the inspected records take in the stored state, but not less. */
+  countBatches(): number {
+    for (const block of this.#uncounted) this.#joined(block);
+    return this.#batches;
   }
 
   /** Drops what belongs to records before the window. */
   advance(): void {
-    const first = Math.floor(this.#states.start / BLOCK);
-    for (const index of this.#blocks.keys()) {
+    const first = indexOf(this.#states.start);
+    for (const [index, block] of this.#blocks) {
       if (index >= first) return;
       this.#blocks.delete(index);
+      this.#uncounted.delete(block);
+      this.#batches -= block.batches;
+      if (!UNIFORM.includes(block.levels)) this.#mixedBlocks -= 1;
     }
   }
 
+  #blockOf(offset: number): Block | undefined {
+    return this.#blocks.get(indexOf(offset));
+  }
+
   #open(offset: number, timestampMs: number): Block {
-    const index = Math.floor(offset / BLOCK);
-    let block = this.#blocks.get(index);
+    let block = this.#blockOf(offset);
     if (block === undefined) {
-      block = { levels: new Uint8Array(BLOCK), available: new Uint16Array(LEVELS), timestampMs };
-      this.#blocks.set(index, block);
+      const available = this.#available.map(() => 0);
+      block = { index: indexOf(offset), levels: new Uint8Array(BLOCK), available, timestampMs, batches: 0 };
+      this.#blocks.set(block.index, block);
+      this.#mixedBlocks += 1;
     }
     if (block.timestampMs < 0) block.timestampMs = timestampMs;
     return block;
   }
 
+  /** The block is complete. */
+  #share(block: Block): void {
+    const [first = 0] = block.levels;
+    if (first === 0 || block.levels.some((level) => level !== first)) return;
+    block.levels = UNIFORM[first - 1]!;
+    this.#mixedBlocks -= 1;
+  }
+
+  *#runs(first: number, last: number): Generator<Run> {
+    for (let at = first; at <= last;) {
+      const run = this.#states.runAt(at, last);
+      at = run.last + 1;
+      yield run;
+    }
+  }
+
+  #joined(block: Block): readonly JoinedRun[] {
+    const first = Math.max(block.index * BLOCK, this.#states.start);
+    const end = Math.min((block.index + 1) * BLOCK, this.#end);
+    const runs = joinRuns(this.#states, first, end - 1, (offset) => levelIn(block, offset));
+    const [only] = runs;
+    // Records that were never delivered are not stored.
+    const isUntouched =
+      runs.length === 1 &&
+      only?.state === AVAILABLE &&
+      only.count === 0 &&
+      only.acknowledgedPriority === undefined;
+    const batches = isUntouched ? 0 : runs.length;
+    this.#batches += batches - block.batches;
+    block.batches = batches;
+    this.#uncounted.delete(block);
+    return runs;
+  }
+
   /** The records of a run are in one block. */
   #count({ first, last }: Run, change: 1 | -1): void {
-    const block = this.#blocks.get(Math.floor(first / BLOCK));
-    if (block === undefined) return;
+    const block = this.#blockOf(first)!;
     this.#first = undefined;
     for (let offset = first; offset <= last; offset++) {
-      const level = block.levels[offset % BLOCK]!;
-      if (level > 0) block.available[level - 1]! += change;
+      const level = levelIn(block, offset);
+      if (level === undefined) continue;
+      block.available[level]! += change;
+      this.#available[level]! += change;
+      if (block.index < this.#firstBlocks[level]!) this.#firstBlocks[level] = block.index;
     }
   }
 
   #find(): number | undefined {
-    let best: { readonly index: number; readonly level: number; readonly block: Block } | undefined;
-    // Within a level, the first block has the oldest record.
-    let seen = 0;
-    for (const [index, block] of this.#blocks) {
-      for (let level = LEVELS - 1; level >= 0; level--) {
-        if (block.available[level] === 0 || (seen & (1 << level)) !== 0) continue;
-        seen |= 1 << level;
-        if (best === undefined || this.#isBefore(level, block, best)) best = { index, level, block };
-      }
-      if (seen === (1 << LEVELS) - 1) break;
+    let best: { readonly level: number; readonly block: Block } | undefined;
+    for (let level = LEVELS - 1; level >= 0; level--) {
+      const block = this.#firstBlockWith(level);
+      if (block === undefined) continue;
+      const agedMs = best === undefined ? 0 : (best.level - level) * this.#agingMs;
+      if (best === undefined || agedMs < best.block.timestampMs - block.timestampMs) best = { level, block };
     }
-    return best && this.#findIn(best.index * BLOCK, best.block, best.level);
+    return best && this.#findIn(best.block, best.level);
   }
 
-  /** The levels are different. */
-  #isBefore(level: number, block: Block, other: { readonly level: number; readonly block: Block }): boolean {
-    return (other.level - level) * this.#agingMs < other.block.timestampMs - block.timestampMs;
+  /** Within a level, the first block has the oldest record. */
+  #firstBlockWith(level: number): Block | undefined {
+    if (this.#available[level] === 0) {
+      this.#firstBlocks[level] = Infinity;
+      return undefined;
+    }
+    let index = Math.max(this.#firstBlocks[level]!, indexOf(this.#states.start));
+    while (this.#blocks.get(index)!.available[level] === 0) index++;
+    this.#firstBlocks[level] = index;
+    return this.#blocks.get(index);
   }
 
-  #findIn(base: number, { levels }: Block, level: number): number | undefined {
+  #findIn({ index, levels }: Block, level: number): number | undefined {
     const { start, end } = this.#states;
     for (let at = levels.indexOf(level + 1); at >= 0; at = levels.indexOf(level + 1, at + 1)) {
-      const offset = base + at;
+      const offset = index * BLOCK + at;
       if (offset >= start && offset < end && this.#states.runAt(offset, offset).state === AVAILABLE)
         return offset;
     }
     return undefined;
   }
+}
+
+const indexOf = (offset: number): number => Math.floor(offset / BLOCK);
+
+function levelIn(block: Block | undefined, offset: number): number | undefined {
+  const level = block?.levels[offset % BLOCK] ?? 0;
+  return level === 0 ? undefined : level - 1;
 }

@@ -1,7 +1,7 @@
 // The state of each record in the window of a share partition: from the first unfinished record to the last one that was delivered.
 //
 // The states are in blocks of typed arrays, 7 bytes per record, so that millions of records can wait. A range is changed by filling a part of
-// each array. Completely finished blocks share their memory.
+// each array. Completely finished blocks share their memory, and so do arrays that contain only zeros.
 
 import { invariant } from '@tidemark/core';
 
@@ -39,28 +39,36 @@ export interface Run {
 const BLOCK = 1024;
 
 interface Block {
-  readonly states: Uint8Array;
-  readonly counts: Uint16Array;
-  readonly holds: Uint32Array;
+  states: Uint8Array;
+  counts: Uint16Array;
+  holds: Uint32Array;
   available: number;
   finished: number;
+  /** Number of records with a count or a hold. */
+  delivered: number;
   /** Number of runs. Undefined after a change. */
   runs: number | undefined;
 }
 
+/** Never written. With priorities, most records of a long window have not been delivered. */
+const ALL_AVAILABLE = new Uint8Array(BLOCK);
+const NO_COUNTS = new Uint16Array(BLOCK);
+const NO_HOLDS = new Uint32Array(BLOCK);
+
 const emptyBlock = (): Block => ({
-  states: new Uint8Array(BLOCK),
-  counts: new Uint16Array(BLOCK),
-  holds: new Uint32Array(BLOCK),
+  states: ALL_AVAILABLE,
+  counts: NO_COUNTS,
+  holds: NO_HOLDS,
   available: 0,
   finished: 0,
+  delivered: 0,
   runs: undefined,
 });
 
 /** Finished records never change, so all blocks that contain nothing else can be the same object. */
 function finishedBlock(state: RecordState): Block {
   const block = emptyBlock();
-  block.states.fill(state);
+  block.states = new Uint8Array(BLOCK).fill(state);
   block.finished = BLOCK;
   block.runs = 1;
   return block;
@@ -161,10 +169,7 @@ export class RecordStates {
     const block = this.#block(first);
     const from = first % BLOCK;
     const size = last + 1 - first;
-    block.states.fill(state, from, from + size);
-    block.counts.fill(count, from, from + size);
-    block.holds.fill(hold, from, from + size);
-    block.runs = undefined;
+    fill(block, from, size, { state, count, hold });
     this.#totals[before]! -= size;
     this.#totals[state]! += size;
     if (before === AVAILABLE) block.available -= size;
@@ -205,10 +210,19 @@ export class RecordStates {
     }
   }
 
-  /** About the number of runs in the window, but not less. */
-  countRuns(): number {
+  /** About the number of runs from this offset to the end of the window, but not less. */
+  countRuns(first = this.#start): number {
+    const from = Math.max(first, this.#start);
+    if (from >= this.#end) return 0;
     let sum = 0;
-    for (const block of this.#blocks.values()) sum += block.runs ??= runsIn(block);
+    let wasUntouched = false;
+    for (let index = blockOf(from); index * BLOCK < this.#end; index++) {
+      const block = this.#block(index * BLOCK);
+      const isUntouched = block.states === ALL_AVAILABLE && block.delivered === 0;
+      if (from > Math.max(this.#start, index * BLOCK)) sum += runsIn(block, from % BLOCK);
+      else if (!(isUntouched && wasUntouched)) sum += block.runs ??= runsIn(block);
+      wasUntouched = isUntouched;
+    }
     return sum;
   }
 
@@ -235,9 +249,36 @@ export class RecordStates {
 
 const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
 
-function runsIn({ states, counts, holds }: Block): number {
+/** The records have the same state before. */
+function fill(
+  block: Block,
+  from: number,
+  size: number,
+  { state, count, hold }: Omit<Run, 'first' | 'last'>,
+): void {
+  block.runs = undefined;
+  if (block.states[from] !== state) {
+    if (block.states === ALL_AVAILABLE) block.states = new Uint8Array(BLOCK);
+    block.states.fill(state, from, from + size);
+  }
+  if (block.counts[from]! > 0 || block.holds[from]! > 0) block.delivered -= size;
+  if (count > 0 || hold > 0) block.delivered += size;
+  if (block.delivered === 0) {
+    block.counts = NO_COUNTS;
+    block.holds = NO_HOLDS;
+    return;
+  }
+  if (block.counts === NO_COUNTS) {
+    block.counts = new Uint16Array(BLOCK);
+    block.holds = new Uint32Array(BLOCK);
+  }
+  block.counts.fill(count, from, from + size);
+  block.holds.fill(hold, from, from + size);
+}
+
+function runsIn({ states, counts, holds }: Block, from = 0): number {
   let runs = 1;
-  for (let at = 1; at < BLOCK; at++) {
+  for (let at = from + 1; at < BLOCK; at++) {
     const before = at - 1;
     const isSame =
       states[at] === states[before] && counts[at] === counts[before] && holds[at] === holds[before];

@@ -59,6 +59,9 @@ export interface SharePartitionStatus {
   readonly dead: number;
 }
 
+/** While the state of a group with priorities is full, new records are delivered only this close to the first unfinished one. */
+const NEAR_START = 1_024;
+
 export class SharePartition {
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
@@ -74,7 +77,7 @@ export class SharePartition {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
     this.#inspection = new Inspection(this.#states, settings.inspection !== undefined);
-    this.#changed = new ChangedRecords(this.#states, this.#holds);
+    this.#changed = new ChangedRecords(this.#states, this.#holds, this.#inspection);
     for (const batch of state.batches) this.#restore(batch, time);
     this.#advance();
   }
@@ -110,6 +113,14 @@ export class SharePartition {
     };
   }
 
+  /**
+   * Whether the caller has to inspect the priorities of records, also if the group does not use them any more. The state that was loaded needs
+   * them to tell which records are finished.
+   */
+  get needsPriorities(): boolean {
+    return !this.#inspection.joined.isEmpty;
+  }
+
   /** Number of records that were given up without a dead letter. */
   get droppedCount(): number {
     return this.#dead.droppedCount;
@@ -124,7 +135,9 @@ export class SharePartition {
   get nextOffset(): number | undefined {
     const states = this.#states;
     if (states.total(ACQUIRED) >= this.settings.maxLocks) return undefined;
-    const { endOffset, firstAvailable = Infinity } = this.#inspection;
+    const { endOffset } = this.#inspection;
+    const firstAvailable =
+      (this.#isCrowded ? this.#firstToShrink : this.#inspection.firstAvailable) ?? Infinity;
     if (firstAvailable < endOffset) return firstAvailable;
     return endOffset === Infinity ? this.#nextUnread : this.inspectFrom;
   }
@@ -140,8 +153,25 @@ export class SharePartition {
   get #nextUnread(): number | undefined {
     const states = this.#states;
     const { maxStoredBatches, maxIndexBytes } = this.settings;
-    const isFull = states.countRuns() >= maxStoredBatches || this.#inspection.sizeBytes >= maxIndexBytes;
+    const inspection = this.#inspection;
+    // Records that are inspected ahead add further batches when they are delivered.
+    const maxBatches = inspection.hasPriorities ? maxStoredBatches / 2 : maxStoredBatches;
+    const isFull = inspection.countBatches() >= maxBatches || inspection.sizeBytes >= maxIndexBytes;
     return isFull ? undefined : states.end;
+  }
+
+  /** The stored state is full, so priorities must not start deliveries all over the window. */
+  get #isCrowded(): boolean {
+    const inspection = this.#inspection;
+    return inspection.hasPriorities && inspection.countBatches() >= this.settings.maxStoredBatches;
+  }
+
+  /** The first available record, unless its delivery would let the stored state grow without a limit. */
+  get #firstToShrink(): number | undefined {
+    const states = this.#states;
+    const first = states.firstAvailable;
+    if (first === undefined || first < states.start + NEAR_START) return first;
+    return states.runAt(first, first).count > 0 ? first : undefined;
   }
 
   /**
@@ -177,7 +207,7 @@ export class SharePartition {
         exhausted: (run) => this.#die(run, 'deliveries exhausted'),
         absent: (first, last) => this.#skip(first, last),
       },
-      this.#inspection.isWanted,
+      this.#isCrowded ? undefined : this.#inspection.isWanted,
     );
     this.#advance();
     return acquired;
@@ -307,6 +337,7 @@ export class SharePartition {
     const { firstOffset, lastOffset, state, deliveryCount, hold, death } = batch;
     const waitMs = leftMs(hold, time);
     this.#states.extendTo(lastOffset + 1);
+    if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
     this.#eachRun(firstOffset, lastOffset, (run) => {
       if (death !== undefined) this.#die({ ...run, count: deliveryCount }, death);
       else if (state !== 'available') {

@@ -1,6 +1,6 @@
 // The settings of a group in the model that require an inspection, and the properties of its records, which follow from their offsets.
 
-import type { AcquiredRange, InspectedRecords } from '@tidemark/queue';
+import type { AcquiredRange, InspectedRecords, OffsetRange } from '@tidemark/queue';
 import type { SeededPrng } from '../../raft/test/seeded-prng.ts';
 
 /** The wall clock at the start, in ms. */
@@ -15,7 +15,7 @@ const OPEN: ReadonlySet<string> = new Set(['available', 'locked', 'waiting']);
 
 export class ModelRules {
   #isOrdered: boolean;
-  readonly #hasPriorities: boolean;
+  readonly hasPriorities: boolean;
   /** How long after the start the first records expire. */
   readonly #ttlMs: number;
   /** Which records match. 0: all of them. */
@@ -23,7 +23,7 @@ export class ModelRules {
 
   constructor(prng: SeededPrng) {
     this.#isOrdered = prng.below(2) === 0;
-    this.#hasPriorities = prng.below(2) === 0;
+    this.hasPriorities = prng.below(2) === 0;
     this.#ttlMs = prng.pick([200, Infinity]);
   }
 
@@ -34,7 +34,7 @@ export class ModelRules {
 
   /** See `SharePartitionSettings`. */
   get inspection(): string | undefined {
-    const isNeeded = this.#isOrdered || this.#hasPriorities || this.#filter > 0 || this.#ttlMs < Infinity;
+    const isNeeded = this.#isOrdered || this.hasPriorities || this.#filter > 0 || this.#ttlMs < Infinity;
     return isNeeded ? `${this.#filter} ${this.#isOrdered}` : undefined;
   }
 
@@ -51,23 +51,26 @@ export class ModelRules {
     const all = Array.from({ length: endOffset - from }, (_, at) => from + at);
     const keyed = all.filter((at) => keyOf(at) > 0);
     const expiring = all.filter((at) => this.expiresAtMs(at) < Infinity);
-    const prioritized = all.filter((at) => levelOf(at) !== 4);
+    const prioritized = all.filter((at) => isPresent(at) && levelOf(at) !== 4);
+    const absent = all.filter((at) => !isPresent(at)).map(rangeOf);
     return {
       ...{ inspection: this.inspection!, endOffset },
-      skipped: all
-        .filter((at) => !isPresent(at) || !this.matches(at))
-        .map((at) => ({ firstOffset: at, lastOffset: at })),
+      skipped: all.filter((at) => !isPresent(at) || !this.matches(at)).map(rangeOf),
       keyed: this.#isOrdered ? { offsets: keyed, hashes: keyed.map(keyOf) } : undefined,
       expiring: { offsets: expiring, timestampsMs: expiring.map((at) => START_MS + this.expiresAtMs(at)) },
-      prioritized: this.#hasPriorities
-        ? { offsets: prioritized, levels: prioritized.map(levelOf), timestampMs: START_MS, agingMs: Infinity }
+      prioritized: this.hasPriorities
+        ? {
+            ...{ offsets: prioritized, levels: prioritized.map(levelOf), absent },
+            timestampMs: START_MS,
+            agingMs: Infinity,
+          }
         : undefined,
     };
   }
 
   /** Fails if a record overtakes an earlier one with its key, or an available one with a higher priority. `records` are in offset order. */
   check(acquired: readonly AcquiredRange[], records: ReadonlyMap<number, KnownRecord>): void {
-    if (acquired.length === 0 || !(this.#isOrdered || this.#hasPriorities)) return;
+    if (acquired.length === 0 || !(this.#isOrdered || this.hasPriorities)) return;
     const taken = new Set<number>();
     for (const { firstOffset, lastOffset } of acquired) {
       for (let at = firstOffset; at <= lastOffset; at++) taken.add(at);
@@ -80,7 +83,7 @@ export class ModelRules {
       if (keyOf(at) > 0 && OPEN.has(state)) keys.add(keyOf(at));
       if (state === 'available' && isInspected && !isBlocked) highest = Math.max(highest, levelOf(at));
     }
-    if (!this.#hasPriorities) return;
+    if (!this.hasPriorities) return;
     for (const at of taken) {
       if (levelOf(at) < highest)
         throw new Error(`record ${at} is delivered before one of priority ${highest}`);
@@ -91,4 +94,6 @@ export class ModelRules {
 /** 0: none. */
 const keyOf = (at: number): number => (at * 7) % 11;
 
-const levelOf = (at: number): number => (at % 3 === 0 ? 4 : (at * 13) % 10);
+const rangeOf = (at: number): OffsetRange => ({ firstOffset: at, lastOffset: at });
+
+export const levelOf = (at: number): number => (at % 3 === 0 ? 4 : (at * 13) % 10);

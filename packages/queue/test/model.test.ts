@@ -6,7 +6,16 @@ const FIRST_SEED = Number(process.env['QUEUE_MODEL_SEED'] ?? 1);
 
 describe('a share partition with random members', () => {
   it('gives no record to two members, loses none, counts deliveries, and stores what another leader needs', () => {
-    const total = { delivered: 0, redelivered: 0, late: 0, dead: 0, restarts: 0, filtered: 0, expired: 0 };
+    const total = {
+      delivered: 0,
+      redelivered: 0,
+      late: 0,
+      dead: 0,
+      restarts: 0,
+      filtered: 0,
+      expired: 0,
+      joined: 0,
+    };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed++) {
       try {
         const model = new ShareModel(seed);

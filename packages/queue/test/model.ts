@@ -9,9 +9,10 @@ import {
   type AcknowledgeType,
   type ShareState,
   type SharePartitionSettings,
+  type StateBatch,
 } from '@tidemark/queue';
 import { SeededPrng } from '../../raft/test/seeded-prng.ts';
-import { ModelRules, START_MS } from './model-rules.ts';
+import { levelOf, ModelRules, START_MS } from './model-rules.ts';
 import { nameOf } from './scene.ts';
 
 interface ModelRecord {
@@ -22,6 +23,8 @@ interface ModelRecord {
   /** The record was locked when the filter changed. */
   isExempt: boolean;
   isInspected: boolean;
+  /** The record is finished, but this leader learns that only when it inspects it. */
+  looksAvailable?: boolean;
   /** Infinity: never, or the record was not inspected. */
   expiresAtMs: number;
 }
@@ -30,7 +33,16 @@ const MEMBERS = ['a', 'b', 'c'];
 const TYPES: readonly AcknowledgeType[] = ['accept', 'fail', 'release', 'reject', 'renew', 'gap'];
 
 export class ShareModel {
-  readonly counts = { delivered: 0, redelivered: 0, late: 0, dead: 0, restarts: 0, filtered: 0, expired: 0 };
+  readonly counts = {
+    delivered: 0,
+    redelivered: 0,
+    late: 0,
+    dead: 0,
+    restarts: 0,
+    filtered: 0,
+    expired: 0,
+    joined: 0,
+  };
   readonly #prng: SeededPrng;
   #settings: SharePartitionSettings;
   readonly #rules: ModelRules;
@@ -166,7 +178,11 @@ export class ShareModel {
     for (let at = from; at < endOffset; at++) {
       const record = this.#records.get(at);
       if (record !== undefined)
-        Object.assign(record, { isInspected: true, expiresAtMs: this.#rules.expiresAtMs(at) });
+        Object.assign(record, {
+          isInspected: true,
+          looksAvailable: false,
+          expiresAtMs: this.#rules.expiresAtMs(at),
+        });
     }
     for (const { firstOffset: at } of inspected.skipped) {
       const record = this.#records.get(at);
@@ -286,6 +302,8 @@ export class ShareModel {
     this.#partition.logStartMoved(this.#logStart);
     for (const [at, record] of this.#records) {
       if (record.state === 'locked') record.untilMs = this.#nowMs + this.#storedWaitMs(at);
+      record.looksAvailable = record.state === 'accepted' && this.#storedBatch(at)?.state !== 'acknowledged';
+      if (record.looksAvailable) this.counts.joined += 1;
       if (at < this.#partition.endOffset) continue;
       expect(record.count, `deliveries of forgotten record ${at}`).equal(0);
       this.#records.delete(at);
@@ -295,10 +313,11 @@ export class ShareModel {
 
   /** A lock lasts as long again as it did when it was stored. */
   #storedWaitMs(at: number): number {
-    const batch = this.#stored.batches.find(
-      ({ firstOffset, lastOffset }) => firstOffset <= at && at <= lastOffset,
-    );
-    return batch!.hold!.waitMs;
+    return this.#storedBatch(at)!.hold!.waitMs;
+  }
+
+  #storedBatch(at: number): StateBatch | undefined {
+    return this.#stored.batches.find(({ firstOffset, lastOffset }) => firstOffset <= at && at <= lastOffset);
   }
 
   #deleteRecords(): void {
@@ -353,22 +372,31 @@ export class ShareModel {
     expect(status.locked).equal(this.#count('locked'));
     expect(status.waiting).equal(this.#count('waiting'));
     expect(status.dead).equal(this.#count('dead'));
-    expect(status.available + status.blocked).equal(this.#count('available'));
+    const unknown = [...this.#records].filter(
+      ([at, record]) => at >= startOffset && record.looksAvailable === true,
+    );
+    expect(status.available + status.blocked).equal(this.#count('available') + unknown.length);
     expect(this.#stored.startOffset).equal(startOffset);
     const stored = new Map<number, string>();
     let end = startOffset;
-    for (const { firstOffset, lastOffset, state, deliveryCount, death } of this.#stored.batches) {
+    for (const batch of this.#stored.batches) {
+      const { firstOffset, lastOffset, state, deliveryCount, death, acknowledgedPriority = Infinity } = batch;
       expect(firstOffset).least(end);
       end = lastOffset + 1;
       const text =
         state === 'available' ? `available ${deliveryCount}` : death === undefined ? state : 'dead';
-      for (let at = firstOffset; at <= lastOffset; at++) stored.set(at, text);
+      for (let at = firstOffset; at <= lastOffset; at++) {
+        stored.set(at, levelOf(at) >= acknowledgedPriority ? 'acknowledged' : text);
+      }
     }
     for (const [at, { state, count }] of this.#records) {
       const expected = storedState(state, count);
       if (at < startOffset) {
         if (expected !== 'acknowledged' && expected !== 'archived') throw new Error(`record ${at} is lost`);
         this.#records.delete(at);
+      } else if (this.#rules.hasPriorities && !this.#isPresent(at)) {
+        // A gap can be part of any batch that was never delivered.
+        expect(stored.get(at) ?? 'available 0').oneOf(['available 0', expected]);
       } else if ((stored.get(at) ?? 'available 0') !== expected) {
         throw new Error(`record ${at} is ${expected}, but is stored as ${stored.get(at)}`);
       }

@@ -150,6 +150,24 @@ describe('a share group', () => {
     expect(await node.took('x')).equal('0-0 #1');
   });
 
+  it('with priorities tells the next leader which records of a mixed backlog are finished', async () => {
+    configure(node, { 'share.priority.enable': 'true' });
+    const [low, urgent] = [{ JMSPriority: '1' }, { JMSPriority: '9' }];
+    await node.produce('t', records(low, urgent, {}, urgent, low, {}));
+    expect(await node.took('x')).equal('1-1 #1, 3-3 #1');
+    await node.accept('x', 1);
+    await node.accept('x', 3);
+    await node.restart();
+    expect(await node.took('x')).equal('2-2 #1, 5-5 #1');
+    await node.accept('x', 2);
+    await node.accept('x', 5);
+    configure(node, {});
+    await node.restart();
+    expect(await node.took('x')).equal('0-0 #1, 4-4 #1');
+    await node.produce('t', records(low, urgent));
+    expect(await node.took('x')).equal('6-7 #1');
+  });
+
   it('with priorities gets records with a low one when they are old enough', async () => {
     configure(node, { 'share.priority.enable': 'true', 'share.priority.aging.ms': '60000' });
     const old = Array.from({ length: 1_024 }, () => ({ JMSPriority: '3' }));

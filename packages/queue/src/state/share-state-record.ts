@@ -65,6 +65,7 @@ const COMPLETE_COUNT = 0;
 /** Fields of a batch that Kafka does not have and ignores. */
 const HOLD = 10_000;
 const DEATH = 10_001;
+const ACKNOWLEDGED_PRIORITY = 10_002;
 
 export function encodeShareStateRecord({ id, type, value }: ShareStateRecord): EncodedRecord {
   const key = new KafkaWriter();
@@ -101,7 +102,7 @@ function encodeValue(value: ShareSnapshot | ShareUpdate): Uint8Array {
 
 type Tagged = readonly (readonly [number, Uint8Array])[];
 
-function batchTags({ hold, death }: StateBatch): Tagged {
+function batchTags({ hold, death, acknowledgedPriority }: StateBatch): Tagged {
   const tags: (readonly [number, Uint8Array])[] = [];
   if (hold !== undefined) {
     const write = (tag: KafkaWriter): void => {
@@ -112,6 +113,9 @@ function batchTags({ hold, death }: StateBatch): Tagged {
     tags.push([HOLD, field(write)]);
   }
   if (death !== undefined) tags.push([DEATH, field((tag) => tag.int8(deathCauses.indexOf(death)))]);
+  if (acknowledgedPriority !== undefined) {
+    tags.push([ACKNOWLEDGED_PRIORITY, field((tag) => tag.int8(acknowledgedPriority))]);
+  }
   return tags;
 }
 
@@ -176,11 +180,13 @@ function decodeRest(reader: KafkaReader): Pick<StoredState, 'batches' | 'complet
     const tags = reader.taggedFields();
     const hold = tags.get(HOLD);
     const death = tags.get(DEATH);
+    const priority = tags.get(ACKNOWLEDGED_PRIORITY);
     return {
       ...{ firstOffset, lastOffset, state, deliveryCount },
       ...(hold && { hold: holdOf(new KafkaReader(hold)) }),
       // A cause of a later version is still a reason for a dead letter.
       ...(death && { death: deathCauses[new KafkaReader(death).int8()] ?? 'rejected' }),
+      ...(priority && { acknowledgedPriority: new KafkaReader(priority).int8() }),
     };
   });
   const completeCount = reader.taggedFields().get(COMPLETE_COUNT);

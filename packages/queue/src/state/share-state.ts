@@ -27,6 +27,11 @@ export interface StateBatch {
   readonly hold?: StoredHold | undefined;
   /** Set for archived records whose dead letters are not stored yet. */
   readonly death?: DeathCause | undefined;
+  /**
+   * Only for available records that were never delivered: those with this priority or a higher one are acknowledged. Otherwise, each urgent
+   * record in a backlog would need a batch of its own.
+   */
+  readonly acknowledgedPriority?: number | undefined;
 }
 
 export interface ShareState {
@@ -80,7 +85,8 @@ export function append(batches: StateBatch[], batch: StateBatch, startOffset = 0
     last.deliveryCount === batch.deliveryCount &&
     last.hold?.timestampMs === batch.hold?.timestampMs &&
     last.hold?.member === batch.hold?.member &&
-    last.death === batch.death;
+    last.death === batch.death &&
+    last.acknowledgedPriority === batch.acknowledgedPriority;
   if (isSame) batches[batches.length - 1] = { ...last, lastOffset: batch.lastOffset };
   else batches.push(firstOffset === batch.firstOffset ? batch : { ...batch, firstOffset });
 }

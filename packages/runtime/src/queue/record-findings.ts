@@ -26,7 +26,12 @@ const nothing = () => ({
   skipped: [] as OffsetRange[],
   keyed: { offsets: [] as number[], hashes: [] as number[] },
   expiring: { offsets: [] as number[], timestampsMs: [] as number[] },
-  prioritized: { offsets: [] as number[], levels: [] as number[], timestampMs: -1 },
+  prioritized: {
+    offsets: [] as number[],
+    levels: [] as number[],
+    absent: [] as OffsetRange[],
+    timestampMs: -1,
+  },
 });
 
 export class Findings {
@@ -35,12 +40,15 @@ export class Findings {
   readonly #rules: RecordRules;
   readonly #priority = new HeaderValue(PRIORITY_HEADER, 1);
   #next: number;
+  /** The offset after the last record, whether it is delivered or not. */
+  #seenTo: number;
   /** Since the last call of `take`. */
   #found = nothing();
 
   constructor(rules: RecordRules, firstOffset: number) {
     this.#rules = rules;
     this.#next = firstOffset;
+    this.#seenTo = firstOffset;
   }
 
   /** Adds the current record of the cursor. */
@@ -50,20 +58,22 @@ export class Findings {
     if (isOrdered) this.#addKey(offset, cursor.key());
     if (expiration !== undefined) this.#addExpiration(offset, expiration.timestampOf(cursor));
     if (agingMs !== undefined) this.#addPriority(offset, cursor);
-    if (filter?.matches(cursor) === false) this.filteredCount += 1;
-    else this.deliver(offset, offset);
+    if (filter?.matches(cursor) === false) {
+      this.filteredCount += 1;
+      this.#see(offset, offset);
+    } else this.deliver(offset, offset);
   }
 
   /** These records can be delivered. Those between delivered records are skipped. */
   deliver(firstOffset: number, lastOffset: number): void {
+    this.#see(firstOffset, lastOffset);
     this.#skipTo(firstOffset);
     this.#next = lastOffset + 1;
   }
 
   /** Returns what was found since the last call, up to `endOffset`. */
   take(endOffset: number): InspectedRecords {
-    this.#skipTo(endOffset);
-    this.#next = endOffset;
+    this.deliver(endOffset, endOffset - 1);
     const { inspection, isOrdered, expiration, agingMs } = this.#rules;
     const { skipped, keyed, expiring, prioritized } = this.#found;
     this.#found = nothing();
@@ -77,6 +87,13 @@ export class Findings {
 
   #skipTo(offset: number): void {
     if (offset > this.#next) this.#found.skipped.push({ firstOffset: this.#next, lastOffset: offset - 1 });
+  }
+
+  #see(firstOffset: number, lastOffset: number): void {
+    if (firstOffset > this.#seenTo) {
+      this.#found.prioritized.absent.push({ firstOffset: this.#seenTo, lastOffset: firstOffset - 1 });
+    }
+    this.#seenTo = lastOffset + 1;
   }
 
   #addKey(offset: number, key: Uint8Array | null): void {

@@ -33,7 +33,7 @@ import { PendingDeadLetters } from './pending-dead-letters.ts';
 import { bytesOf, deliverableBatches } from './read-batches.ts';
 import { RecordReader } from './record-reader.ts';
 import type { RecordInspector } from './record-inspector.ts';
-import type { ShareGroupSettings } from './share-settings.ts';
+import { withPriorities, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
 export interface SharePartitionLeaderOptions {
@@ -113,7 +113,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { clock, onFatal } = options;
     this.#options = options;
     this.#pauses = new Pauses(clock);
-    this.#reader = new RecordReader(options);
+    this.#reader = new RecordReader({ ...options, settings: () => this.#groupSettings });
     this.#usedAtMs = clock.monotonicMs();
     this.#timer = new DeadlineTimer(clock, () => {
       this.#records?.tick(this.#time);
@@ -234,7 +234,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#records === undefined) return false;
     const { nextOffset, settings } = this.#records;
     // The group may get other records now.
-    if (settings.inspection !== this.#options.settings().rules?.inspection) return true;
+    if (settings.inspection !== this.#groupSettings.rules?.inspection) return true;
     return nextOffset !== undefined && nextOffset < this.#reader.endOffset;
   }
 
@@ -284,8 +284,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
   }
 
-  get #settings(): SharePartitionSettings {
+  get #groupSettings(): ShareGroupSettings {
     const settings = this.#options.settings();
+    return this.#records?.needsPriorities === true ? withPriorities(settings) : settings;
+  }
+
+  get #settings(): SharePartitionSettings {
+    const settings = this.#groupSettings;
     const hasDeadLetters = this.#deadLetterTopic !== undefined;
     return { ...settings, hasDeadLetters, inspection: settings.rules?.inspection };
   }

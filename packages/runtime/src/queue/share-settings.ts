@@ -29,8 +29,16 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
 /** With up to 60 bytes per batch, the state fits into a record of 1 MB, also if the locked records divide its batches further. */
 const MAX_STORED_BATCHES = 15_000;
 
-/** For each partition of a group. Enough for about 500,000 records with an order. */
+/** For each partition of a group. Enough for about 500,000 records with an order, 3 million with mixed priorities, or 25 million with the same one. */
 const MAX_INDEX_BYTES = 8 * 1024 * 1024;
+
+const NO_RULES: RecordRules = {
+  inspection: '',
+  filter: undefined,
+  isOrdered: false,
+  expiration: undefined,
+  agingMs: undefined,
+};
 
 export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
@@ -64,6 +72,13 @@ function recordRules(config: GroupConfig): RecordRules | undefined {
   if (!isNeeded) return undefined;
   const inspection = [selector, tags, order, hasHeader, ttlMs, agingMs].join('\n');
   return { inspection, filter, isOrdered: order === 'key', expiration, agingMs };
+}
+
+/** The same settings, but the priorities of records are inspected. If the group has none, they apply only among neighboring records. */
+export function withPriorities(settings: ShareGroupSettings): ShareGroupSettings {
+  const { rules = NO_RULES } = settings;
+  if (rules.agingMs !== undefined) return settings;
+  return { ...settings, rules: { ...rules, inspection: `${rules.inspection}\npriorities`, agingMs: 0 } };
 }
 
 export function shareStateTopicSettings(config: BrokerConfig): InternalTopicSettings {
