@@ -26,6 +26,8 @@ export class Expirations {
   /** In the order of their offsets. */
   readonly #blocks = new Map<number, Block>();
   #nextMs = Infinity;
+  /** Whether the last call of `expire` has left expired records. */
+  #isBehind = false;
 
   constructor(states: RecordStates) {
     this.#states = states;
@@ -64,11 +66,13 @@ export class Expirations {
     }
   }
 
-  /** Calls `giveUp` for expired records that no member holds. */
-  expire(nowMs: number, giveUp: (run: Run) => void): void {
-    if (nowMs < this.#nextMs) return;
+  /** Calls `giveUp` for expired records that no member holds. Those in blocks from `endOffset` on are left for a later call. */
+  expire(nowMs: number, endOffset: () => number, giveUp: (run: Run) => void): void {
+    if (nowMs < this.#nextMs && !this.#isBehind) return;
     this.#nextMs = Infinity;
     for (const [index, block] of this.#blocks) {
+      this.#isBehind = block.nextMs <= nowMs && index * BLOCK >= endOffset();
+      if (this.#isBehind) return;
       if (block.nextMs <= nowMs) this.#expireBlock(index * BLOCK, block, nowMs, giveUp);
       this.#nextMs = Math.min(this.#nextMs, block.nextMs);
     }

@@ -122,9 +122,9 @@ export class Inspection {
     this.#endOffset = endOffset;
   }
 
-  /** Calls `giveUp` for expired records that no member holds. */
-  expire(nowMs: number, giveUp: (run: Run) => void): void {
-    this.#expirations?.expire(nowMs, giveUp);
+  /** See `Expirations.expire`. */
+  expire(nowMs: number, endOffset: () => number, giveUp: (run: Run) => void): void {
+    this.#expirations?.expire(nowMs, endOffset, giveUp);
   }
 
   /** Called after the state of a run has changed to `state`. */

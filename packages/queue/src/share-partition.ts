@@ -34,7 +34,10 @@ export interface SharePartitionSettings {
   readonly deliveryLimit: number;
   /** `share.partition.max.record.locks`. Exceeded by less than a batch, because batches are delivered as a whole. */
   readonly maxLocks: number;
-  /** While the stored state has more batches, only records that were delivered before are delivered. */
+  /**
+   * While the stored state has more batches, no further records are read and priorities have no effect. While it has a third more, only the first
+   * 1,024 records of the window are delivered or expire.
+   */
   readonly maxStoredBatches: number;
   /** Maximum memory for the order of keys and for expirations. While it is used up, only records that were inspected before are delivered. */
   readonly maxIndexBytes: number;
@@ -59,8 +62,8 @@ export interface SharePartitionStatus {
   readonly dead: number;
 }
 
-/** While the state of a group with priorities is full, new records are delivered only this close to the first unfinished one. */
-const NEAR_START = 1_024;
+/** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
+const FRONT_RECORDS = 1_024;
 
 export class SharePartition {
   #settings: SharePartitionSettings;
@@ -136,9 +139,9 @@ export class SharePartition {
     const states = this.#states;
     if (states.total(ACQUIRED) >= this.settings.maxLocks) return undefined;
     const { endOffset } = this.#inspection;
-    const firstAvailable =
-      (this.#isCrowded ? this.#firstToShrink : this.#inspection.firstAvailable) ?? Infinity;
-    if (firstAvailable < endOffset) return firstAvailable;
+    // The order of the offsets closes the gaps that urgent records have left.
+    const { firstAvailable = Infinity } = this.#isStateFull ? states : this.#inspection;
+    if (firstAvailable < endOffset) return firstAvailable < this.#changeableTo ? firstAvailable : undefined;
     return endOffset === Infinity ? this.#nextUnread : this.inspectFrom;
   }
 
@@ -147,31 +150,30 @@ export class SharePartition {
     const { start, end } = this.#states;
     const { endOffset } = this.#inspection;
     if (endOffset === Infinity) return undefined;
-    return endOffset < end ? Math.max(endOffset, start) : this.#nextUnread;
+    if (endOffset >= end) return this.#nextUnread;
+    return endOffset < this.#changeableTo ? Math.max(endOffset, start) : undefined;
   }
 
   get #nextUnread(): number | undefined {
-    const states = this.#states;
     const { maxStoredBatches, maxIndexBytes } = this.settings;
     const inspection = this.#inspection;
-    // Records that are inspected ahead add further batches when they are delivered.
+    // Otherwise, reading ahead would fill the state, and so switch priorities off.
     const maxBatches = inspection.hasPriorities ? maxStoredBatches / 2 : maxStoredBatches;
     const isFull = inspection.countBatches() >= maxBatches || inspection.sizeBytes >= maxIndexBytes;
-    return isFull ? undefined : states.end;
+    return isFull ? undefined : this.#states.end;
   }
 
-  /** The stored state is full, so priorities must not start deliveries all over the window. */
-  get #isCrowded(): boolean {
-    const inspection = this.#inspection;
-    return inspection.hasPriorities && inspection.countBatches() >= this.settings.maxStoredBatches;
+  get #isStateFull(): boolean {
+    return this.#inspection.countBatches() >= this.settings.maxStoredBatches;
   }
 
-  /** The first available record, unless its delivery would let the stored state grow without a limit. */
-  get #firstToShrink(): number | undefined {
-    const states = this.#states;
-    const first = states.firstAvailable;
-    if (first === undefined || first < states.start + NEAR_START) return first;
-    return states.runAt(first, first).count > 0 ? first : undefined;
+  /**
+   * Records from this offset on are not inspected, delivered or given up as expired. Each of these changes can divide a batch of the stored state,
+   * and a state that does not fit into a record would stop the partition for ever.
+   */
+  get #changeableTo(): number {
+    const isOverfull = 3 * this.#inspection.countBatches() >= 4 * this.settings.maxStoredBatches;
+    return isOverfull ? this.#states.start + FRONT_RECORDS : Infinity;
   }
 
   /**
@@ -198,7 +200,7 @@ export class SharePartition {
     const acquired = acquire(
       this.#states,
       this.settings,
-      upTo(this.#inspection.endOffset, read),
+      upTo(Math.min(this.#inspection.endOffset, this.#changeableTo), read),
       {
         lock: (run) => {
           hold ??= this.#holds.lock(member, time.nowMs + lockMs);
@@ -207,7 +209,7 @@ export class SharePartition {
         exhausted: (run) => this.#die(run, 'deliveries exhausted'),
         absent: (first, last) => this.#skip(first, last),
       },
-      this.#isCrowded ? undefined : this.#inspection.isWanted,
+      this.#isStateFull ? undefined : this.#inspection.isWanted,
     );
     this.#advance();
     return acquired;
@@ -321,7 +323,11 @@ export class SharePartition {
   }
 
   #expire(nowMs: number): void {
-    this.#inspection.expire(nowMs, (run) => this.#die(run, 'expired'));
+    this.#inspection.expire(
+      nowMs,
+      () => this.#changeableTo,
+      (run) => this.#die(run, 'expired'),
+    );
   }
 
   #bury(firstOffset: number, lastOffset: number, visit: (run: Run) => void): void {

@@ -52,6 +52,15 @@ describe('a share group', () => {
     expect([...node.shares.countsByGroup('filteredCount')]).deep.equal([]);
   });
 
+  it('with a filter stops in the middle of a batch when its stored state has become too large', async () => {
+    configure(node, { 'share.filter.tags': 'a' });
+    node.settings = { ...node.settings, maxStoredBatches: 1_000 };
+    const alternating = Array.from({ length: 12_000 }, (_, at) => (at % 2 === 0 ? { TAGS: 'a' } : {}));
+    await node.produce('t', records(...alternating));
+    await node.took('x');
+    expect([...node.shares.countsByGroup('filteredCount')]).deep.equal([['g', 2_500]]);
+  });
+
   it('with an order gets one record per key at a time, and a failing one blocks only its key', async () => {
     configure(node, { 'share.order': 'key', 'share.retry.backoff.ms': '10000' });
     await node.produce('t', keys('a', 'b', 'a', null, 'b', null, 'a'));

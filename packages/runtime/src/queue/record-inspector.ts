@@ -48,7 +48,9 @@ export class RecordInspector {
       while (cursor.next()) {
         findings.add(cursor);
         if (--left > 0) continue;
-        if (!records.inspected(findings.take(cursor.offset + 1), this.#time)) return findings.filteredCount;
+        const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
+        // A compressed read can have more records than the limits of the partition allow.
+        if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
         await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
         left = RECORDS_PER_STEP;
       }
@@ -67,3 +69,5 @@ export class RecordInspector {
     return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
   }
 }
+
+const isAtLimit = ({ inspectFrom }: SharePartition): boolean => inspectFrom === undefined;
