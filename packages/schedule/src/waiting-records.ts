@@ -17,6 +17,8 @@ export interface WaitingRecord {
 const FIRST_CAPACITY = 16;
 /** Fewer removed slots are not worth a copy. */
 const MIN_REMOVED = 1_024;
+/** Fewer unsorted slots are not worth a copy. */
+const MIN_UNSORTED = 1_024;
 
 export class WaitingRecords {
   #offsets = new Float64Array(FIRST_CAPACITY);
@@ -27,10 +29,10 @@ export class WaitingRecords {
   #slotCount = 0;
   #size = 0;
   /**
-   * Whether the offsets increase with the slots. Otherwise, searching takes linear time until `shrink`: after an unclean election of the topic,
-   * or when the removal of a record was undone.
+   * The last slots by offset, from the first one that is out of order. In those before it, the offsets increase. A record is out of order if it was
+   * rescheduled and `__schedules` is compacted, after an unclean election of the topic, or when its removal was undone.
    */
-  #isSorted = true;
+  readonly #unsorted = new Map<number, number>();
   /** Contains all records, and some removed ones. */
   readonly #heap = new SlotHeap((left, right) => {
     const difference = this.#dueMs[left]! - this.#dueMs[right]!;
@@ -63,6 +65,7 @@ export class WaitingRecords {
     this.#sizes[slot] = record.sizeBytes + 1;
     if (known < 0) this.#heap.push(slot);
     else this.#heap.move(slot);
+    if (this.#unsorted.size > Math.max(MIN_UNSORTED, this.#slotCount / 8)) this.#rebuild();
     return replaced;
   }
 
@@ -92,23 +95,39 @@ export class WaitingRecords {
     return due;
   }
 
-  /** In the order in which they arrived, usually that of their offsets. Do not change the records while iterating. */
+  /** In the order of their offsets. Do not change the records while iterating. */
   *list(fromOffset = 0): IterableIterator<WaitingRecord> {
-    for (let slot = this.#isSorted ? this.#lowerBound(fromOffset) : 0; slot < this.#slotCount; slot++) {
-      if (this.#sizes[slot] !== 0 && this.#offsets[slot]! >= fromOffset) yield this.#at(slot);
+    if (this.#unsorted.size > 0) this.#rebuild();
+    for (let slot = this.#lowerBound(fromOffset); slot < this.#slotCount; slot++) {
+      if (this.#sizes[slot] !== 0) yield this.#at(slot);
     }
   }
 
   /** Frees the slots of removed records if they are more than half of all. */
   shrink(): void {
-    if (this.#slotCount - this.#size < Math.max(MIN_REMOVED, this.#size)) return;
-    const slotCount = this.#slotCount;
+    if (this.#slotCount - this.#size >= Math.max(MIN_REMOVED, this.#size)) this.#rebuild();
+  }
+
+  get #sortedCount(): number {
+    return this.#slotCount - this.#unsorted.size;
+  }
+
+  /** Copies the records to new arrays, in the order of their offsets. */
+  #rebuild(): void {
+    const [slotCount, sortedCount] = [this.#slotCount, this.#sortedCount];
+    const [offsets, sizes] = [this.#offsets, this.#sizes];
     const slots = new Int32Array(this.#size);
     let next = 0;
-    const sizes = this.#sizes;
-    for (let slot = 0; slot < slotCount; slot++) if (sizes[slot] !== 0) slots[next++] = slot;
-    if (!this.#isSorted) slots.sort((left, right) => this.#offsets[left]! - this.#offsets[right]!);
-    this.#isSorted = true;
+    const keep = (slot: number): void => {
+      if (sizes[slot] !== 0) slots[next++] = slot;
+    };
+    let sorted = 0;
+    for (const slot of [...this.#unsorted.values()].sort((left, right) => offsets[left]! - offsets[right]!)) {
+      while (sorted < sortedCount && offsets[sorted]! < offsets[slot]!) keep(sorted++);
+      keep(slot);
+    }
+    while (sorted < sortedCount) keep(sorted++);
+    this.#unsorted.clear();
     this.#copy(Math.max(FIRST_CAPACITY, Math.ceil(this.#size * 1.25)), slots);
     this.#heap.renumber(slots, slotCount);
   }
@@ -133,15 +152,14 @@ export class WaitingRecords {
 
   /** The slot with this offset, also of a removed record; -1 if there is none. */
   #find(offset: number): number {
-    if (!this.#isSorted) return this.#offsets.subarray(0, this.#slotCount).indexOf(offset);
-    const slot = this.#lowerBound(offset);
+    const slot = this.#unsorted.get(offset) ?? this.#lowerBound(offset);
     return slot < this.#slotCount && this.#offsets[slot] === offset ? slot : -1;
   }
 
-  /** The first slot whose offset is not below `offset`. */
+  /** The first sorted slot whose offset is not below `offset`. */
   #lowerBound(offset: number): number {
     let low = 0;
-    let high = this.#slotCount;
+    let high = this.#sortedCount;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#offsets[middle]! < offset) low = middle + 1;
@@ -153,7 +171,8 @@ export class WaitingRecords {
   #newSlot(offset: number): number {
     const slot = this.#slotCount;
     if (slot === this.#offsets.length) this.#grow();
-    if (slot > 0 && this.#offsets[slot - 1]! >= offset) this.#isSorted = false;
+    const isInOrder = this.#unsorted.size === 0 && (slot === 0 || this.#offsets[slot - 1]! < offset);
+    if (!isInOrder) this.#unsorted.set(offset, slot);
     this.#offsets[slot] = offset;
     this.#sizes[slot] = 0;
     this.#slotCount += 1;

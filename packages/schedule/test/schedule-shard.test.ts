@@ -1,3 +1,4 @@
+import type { Offset } from '@tidemark/core';
 import { expect } from 'chai';
 import { LIMITS, orders, record, Schedules, START_MS } from './schedules.ts';
 
@@ -123,6 +124,34 @@ describe('scheduled records', () => {
     schedules.pass(100);
     expect(schedules.delivered).to.deep.equal(['r6', 'r5', 'r4']);
     expect(schedules.reschedule(4, 200, 'r4')).to.equal('ALREADY_DELIVERED');
+  });
+
+  it('are listed and delivered in order after compaction has moved a rescheduled one behind others', () => {
+    const before = new Schedules();
+    before.accept(record(1, 100), record(2, 200), record(3, 300));
+    before.reschedule(1, 250, 'r1');
+    before.accept(record(4, 50));
+    before.compact();
+    const after = before.failedOver();
+    expect(after.cancel(2)).to.equal('CANCELLED');
+    expect(after.shard.list(orders, 0 as Offset, 2).map(({ offset }) => offset)).to.deep.equal([1, 3]);
+    after.pass(1_000);
+    expect(after.delivered).to.deep.equal(['r4', 'r1', 'r3']);
+  });
+
+  // With a linear search for each record, this takes about a minute.
+  it('are loaded in linear time if some are out of order', () => {
+    const { shard } = new Schedules();
+    const count = 300_000;
+    for (let at = 0; at < count; at++) {
+      // Two of each 10,000 records have changed places.
+      const offset = at % 10_000 < 2 ? at ^ 1 : at;
+      shard.replay({ type: 'waiting', destination: orders, ...record(offset, at, '') }, at + 1);
+    }
+    expect(shard.waitingCount).to.equal(count);
+    expect(shard.find(orders, 290_000 as Offset)?.storedAt).to.equal(290_002);
+    const listed = shard.list(orders, 19_999 as Offset, 4);
+    expect(listed.map(({ offset }) => offset)).to.deep.equal([19_999, 20_000, 20_001, 20_002]);
   });
 
   it('can be listed', () => {
