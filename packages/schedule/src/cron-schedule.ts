@@ -5,7 +5,7 @@
 // or hour follow elapsed time.
 
 import { Cron } from 'croner';
-import { failure, type Failure, type TimestampMs } from '@tidemark/core';
+import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 
 interface Field {
   readonly name: string;
@@ -15,28 +15,39 @@ interface Field {
 }
 
 const MONTHS = ['JAN', 'FEB', 'MAR', 'APR', 'MAY', 'JUN', 'JUL', 'AUG', 'SEP', 'OCT', 'NOV', 'DEC'];
-/** The day fields, which `croner` reads like Quartz, are not in this list. */
+/** The day of the week, which `croner` reads like Quartz, is not in this list. */
 const fields: readonly (Field | undefined)[] = [
   { name: 'second', first: 0, last: 59 },
   { name: 'minute', first: 0, last: 59 },
   { name: 'hour', first: 0, last: 23 },
-  undefined,
+  { name: 'day of month', first: 1, last: 31 },
   { name: 'month', first: 1, last: 12, names: MONTHS },
   undefined,
 ];
 const DAY_OF_MONTH = 3;
 const DAY_OF_WEEK = 5;
 const MAX_LENGTH = 256;
+const DAY_MS = 86_400_000;
+const MONTH_LENGTHS = [28, 29, 30, 31];
+/** With `L-27`, every month still has the day. */
+const MAX_BEFORE_LAST = 27;
+
+/** A part of a schedule. `croner` has no `L-3`, so such an expression has a part for each length of a month. */
+interface Part<T> {
+  readonly cron: T;
+  /** Set if the part applies only to some months. */
+  readonly only?: { readonly day: number; readonly monthLength: number };
+}
 
 /** `dueMs`: the first time, in milliseconds since the Unix epoch. */
 export type ParsedCron =
   { readonly ok: true; readonly schedule: CronSchedule; readonly dueMs: TimestampMs } | Failure;
 
 export class CronSchedule {
-  readonly #cron: Cron;
+  readonly #parts: readonly Part<Cron>[];
 
-  private constructor(cron: Cron) {
-    this.#cron = cron;
+  private constructor(parts: readonly Part<Cron>[]) {
+    this.#parts = parts;
   }
 
   /**
@@ -45,13 +56,14 @@ export class CronSchedule {
    */
   static parse(expression: string, timeZone: string, nowMs: TimestampMs): ParsedCron {
     const translated = translate(expression);
-    if (typeof translated !== 'string') return translated;
+    if (isFailure(translated)) return translated;
     try {
-      const cron = new Cron(translated, {
-        ...{ paused: true, timezone: timeZone, mode: '6-or-7-parts' },
-        ...{ alternativeWeekdays: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' },
-      });
-      const schedule = new CronSchedule(cron);
+      const cronOf = (pattern: string): Cron =>
+        new Cron(pattern, {
+          ...{ paused: true, timezone: timeZone, mode: '6-or-7-parts' },
+          ...{ alternativeWeekdays: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' },
+        });
+      const schedule = new CronSchedule(translated.map((part) => ({ ...part, cron: cronOf(part.cron) })));
       const dueMs = schedule.nextAfter(nowMs);
       if (dueMs !== undefined) return { ok: true, schedule, dueMs };
     } catch (cause) {
@@ -68,12 +80,29 @@ export class CronSchedule {
    * time, so that missed times are not made up for.
    */
   nextAfter(timestampMs: TimestampMs): TimestampMs | undefined {
-    return this.#cron.nextRun(new Date(timestampMs))?.getTime();
+    const firstMs = Math.min(...this.#parts.map((part) => nextOf(part, timestampMs) ?? Infinity));
+    return firstMs === Infinity ? undefined : firstMs;
   }
 }
 
-/** Returns the expression for `croner`. */
-function translate(expression: string): string | Failure {
+/** Looks at two months: the day of the current one may have passed, and one of the parts applies to the next one. */
+function nextOf({ cron, only }: Part<Cron>, timestampMs: TimestampMs): TimestampMs | undefined {
+  const after = (fromMs: number): TimestampMs | undefined => cron.nextRun(new Date(fromMs))?.getTime();
+  const applies = (atMs: number): boolean => {
+    if (only === undefined) return true;
+    // The middle of a month is in the same month in all time zones.
+    const end = new Date(atMs + (15 - only.day) * DAY_MS);
+    end.setUTCMonth(end.getUTCMonth() + 1, 0);
+    return end.getUTCDate() === only.monthLength;
+  };
+  const first = after(timestampMs);
+  if (first === undefined || applies(first)) return first;
+  const second = after(first + 2 * DAY_MS);
+  return second !== undefined && applies(second) ? second : undefined;
+}
+
+/** Returns the expressions for `croner`. */
+function translate(expression: string): readonly Part<string>[] | Failure {
   const parts = expression.trim().toUpperCase().split(/\s+/);
   if (expression.length > MAX_LENGTH || (parts.length !== 6 && parts.length !== 7)) {
     return invalid(
@@ -92,7 +121,20 @@ function translate(expression: string): string | Failure {
   if (wrong !== undefined) return invalid(expression, `has an invalid field: ${wrong}`);
   // In Quartz, L alone is the last day of the week.
   if (parts[DAY_OF_WEEK] === 'L') parts[DAY_OF_WEEK] = 'SAT';
-  return parts.map((part, at) => unwrapped(part, fields[at])).join(' ');
+  const withDay = (day: string): string =>
+    parts.map((part, at) => unwrapped(at === DAY_OF_MONTH ? day : part, fields[at])).join(' ');
+  const [, beforeLast] = /^L-(\d+)$/.exec(parts[DAY_OF_MONTH]!) ?? [];
+  if (beforeLast === undefined) return [{ cron: withDay(parts[DAY_OF_MONTH]!) }];
+  if (Number(beforeLast) > MAX_BEFORE_LAST) {
+    return invalid(
+      expression,
+      `has a day that some months lack: only L-1 to L-${MAX_BEFORE_LAST} are supported`,
+    );
+  }
+  return MONTH_LENGTHS.map((monthLength) => {
+    const day = monthLength - Number(beforeLast);
+    return { cron: withDay(String(day)), only: { day, monthLength } };
+  });
 }
 
 /** Splits ranges that continue at the beginning: hours `22-2` become `22-23,0-2`. */

@@ -37,6 +37,9 @@ describe('a cron schedule', () => {
     ['0 0 12 ? * 6L', january(30)],
     ['0 0 12 ? * 6#3', january(16)],
     ['0 0 12 L * ?', january(31)],
+    ['0 0 12 L-3 * ?', ['01-28', '02-25', '03-28', '04-27'].map((day) => `2026-${day}T12:00`)],
+    ['0 0 12 L-27 2 ? 2027-2028', ['2027-02-01T12:00', '2028-02-02T12:00']],
+    ['0 0 12 30-2 * ?', [...january(1, 2, 30, 31), '2026-02-01T12:00']],
     ['0 0 12 LW * ?', january(30)],
     ['0 0 12 15W * ?', january(15)],
     // On a Sunday and a Saturday, but never in another month.
@@ -48,6 +51,7 @@ describe('a cron schedule', () => {
     ['0 0 12 1 NOV-FEB ?', ['2026-01-01T12:00', '2026-02-01T12:00', '2026-11-01T12:00']],
     ['0 0/7 0 * * ?', ['07', '14', '21', '28', '35', '42', '49', '56'].map((m) => `2026-01-01T00:${m}`)],
     ['0 0 0 1 7/6 ?', ['2026-07-01T00:00', '2027-07-01T00:00']],
+    ['0 0 12 1 1 ? 2199', ['2199-01-01T12:00']],
     ['0 0 12 1 1 ? 2030-2031', ['2030-01-01T12:00', '2031-01-01T12:00']],
   ];
   for (const [expression, expected] of cases) {
@@ -70,7 +74,7 @@ describe('a cron schedule', () => {
       ['0 0 22-2/0 * * ?', 'is not valid'],
       ['0 0 24 * * ?', 'is not valid'],
       ['0 0 99-2 * * ?', 'is not valid'],
-      ['0 0 12 L-3 * ?', 'is not valid'],
+      ['0 0 12 L-28 * ?', 'only L-1 to L-27'],
       ['0 0 12 30 2 ?', 'never fires'],
       ['0 0 12 1 1 ? 2020', 'never fires'],
     ];
@@ -79,6 +83,12 @@ describe('a cron schedule', () => {
       expect(result.ok ? 'accepted' : result.message, expression).to.contain(why);
     }
     expect(CronSchedule.parse('0 0 12 * * ?', 'Europe/Atlantis', Date.parse(START)).ok).to.equal(false);
+  });
+
+  it('counts the days before the end of the month in its time zone', () => {
+    const expected = ['2026-01-04T08:00', '2026-01-31T10:00'];
+    expect(times('0 0 0 L-27 1 ?', 1, 'America/Los_Angeles')).to.deep.equal(expected.slice(0, 1));
+    expect(times('0 0 0 L-27 2 ?', 1, 'Pacific/Kiritimati')).to.deep.equal(expected.slice(1));
   });
 
   describe('when daylight-saving time begins in Berlin, at 01:00 UTC', () => {
