@@ -1,7 +1,7 @@
 import type { TopicName } from '@tidemark/core';
 import { RecordCursor, type Codecs } from '@tidemark/record';
 import { expect } from 'chai';
-import { from } from './replica-node.ts';
+import { at, from } from './replica-node.ts';
 import { ShareNode } from './share-node.ts';
 
 describe('dead letters of share groups', () => {
@@ -42,6 +42,27 @@ describe('dead letters of share groups', () => {
     expect(await letters()).deep.equal(['b from t-0 at 1 #1', 'c from t-0 at 2 #1', 'a from t-0 at 0 #2']);
     expect(node.shares.status()).deep.equal({ available: 0, locked: 1, waiting: 0, blocked: 0, dead: 0 });
     expect([...node.shares.countsByGroup('droppedCount')]).empty;
+  });
+
+  it('have the headers of Kafka, the reason and the text of the member', async () => {
+    await node.createTopic('dead');
+    const rejected = { firstOffset: 1, lastOffset: 1, types: ['reject'], reason: 'no such item' } as const;
+    await node.clock.settle(node.shares.acknowledge('g', 'x', at('t'), [rejected]));
+    await node.clock.advance(1_000);
+    const { outcomes } = await node.clock.settle(node.poll([from('dead')], 0));
+    const cursor = new RecordCursor({ codecs: {} as Codecs });
+    cursor.load(outcomes[0]!.parts[0]!);
+    cursor.next();
+    expect(cursor.headers().map(({ key, value }) => `${key}=${text(value)}`)).deep.equal([
+      ...[
+        '__dlq.errors.topic=t',
+        '__dlq.errors.partition=0',
+        '__dlq.errors.offset=1',
+        '__dlq.errors.group=g',
+      ],
+      ...['__dlq.errors.delivery.count=1', '__dlq.errors.reason=rejected'],
+      '__dlq.errors.message=A consumer has rejected the record: no such item',
+    ]);
   });
 
   it('are written when their topic exists, also by another leader, and until then the records are kept', async () => {

@@ -1,5 +1,5 @@
 // Copies records that a share group has given up into batches for its dead-letter topic. The headers that tell their origin are those of
-// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself.
+// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `__dlq.errors.reason`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
 import type { DeadLetter, DeathCause } from '@tidemark/queue';
@@ -75,6 +75,7 @@ function originHeaders(
   const headers = {
     ...{ topic, partition: index, offset, group: groupId },
     'delivery.count': deliveryCount,
+    reason: cause,
     message: reason === undefined ? message : `${message.slice(0, -1)}: ${reason}`,
   };
   return Object.entries(headers).map(([name, value]) => ({
