@@ -18,6 +18,8 @@ export interface TopicSettings {
   /** Maximum difference between a CreateTime and the broker's time, before and after it, in ms. */
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
+  /** `share.record.ttl.ms`: the age at which records expire for share groups, in ms. Infinity: never. */
+  readonly recordTtlMs: number;
   /** Returns the number of in-sync replicas required for acks=all, for the given replication factor. */
   readonly minInsyncReplicas: (replicaCount: number) => number;
   /** Replicas whose replication traffic is throttled, on the leader and on the follower. */
@@ -54,6 +56,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
     timestampType: config.get('message.timestamp.type'),
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: config.get('message.timestamp.after.max.ms'),
+    recordTtlMs: config.get('share.record.ttl.ms'),
     minInsyncReplicas: (replicaCount) => minInsyncReplicas(config, replicaCount),
     leaderThrottled: throttledReplicas(config.get('leader.replication.throttled.replicas')),
     followerThrottled: throttledReplicas(config.get('follower.replication.throttled.replicas')),

@@ -141,6 +141,21 @@ describe('a share group', () => {
     expect([...node.shares.countsByGroup('droppedCount')]).deep.equal([['g', 1]]);
   });
 
+  it('gives up records that are older than the limit of their topic, unless its own is lower', async () => {
+    await node.produce('t', records({}));
+    await node.produce('t', later(30_000, {}));
+    await node.clock.advance(50_000);
+    expect(await node.took('x')).equal('0-1 #1');
+    await node.say('x', 'release', 0, 1);
+    node.change({ type: 'topicConfig', topicId: node.topicId, name: 'share.record.ttl.ms', value: '40000' });
+    await node.clock.advance(10);
+    expect(await node.took('x')).equal('1-1 #1');
+    await node.say('x', 'release', 1);
+    configure(node, { 'share.record.ttl.ms': '10000' });
+    expect(await node.took('x')).equal('');
+    expect([...node.shares.countsByGroup('droppedCount')]).deep.equal([['g', 2]]);
+  });
+
   it('with priorities gets urgent records first, behind any number of others, also when they fail', async () => {
     configure(node, { 'share.priority.enable': 'true' });
     const normal = Array.from({ length: 10_000 }, () => ({}));

@@ -14,6 +14,11 @@ export class RecordExpiration {
     this.#ttlMs = ttlMs;
   }
 
+  /** The same, but records expire after `ttlMs` at the latest. */
+  limitedTo(ttlMs: number): RecordExpiration {
+    return new RecordExpiration(this.#header !== undefined, Math.min(this.#ttlMs, ttlMs));
+  }
+
   /** When the current record of the cursor expires, in ms since the Unix epoch. Infinity: never. */
   timestampOf(cursor: RecordCursor): number {
     const headerMs = this.#header?.numberIn(cursor) ?? -1;

@@ -13,7 +13,7 @@ import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
 import { SharePartitionLeader, type DescribedRecord } from './share-partition-leader.ts';
-import type { ShareGroupSettings } from './share-settings.ts';
+import { settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
 export interface SharePartitionsOptions {
@@ -96,7 +96,10 @@ export class SharePartitions implements LeadershipListener {
       ...options,
       ...{ partition, leading },
       id: { groupId, topicId: partition.topicId, partition: partition.index },
-      settings: () => settings(groupId),
+      settings: settingsForTopic(
+        () => settings(groupId),
+        () => partition.settings.recordTtlMs,
+      ),
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
         for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);

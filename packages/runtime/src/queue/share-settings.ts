@@ -57,6 +57,30 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   };
 }
 
+/** Returns the current settings of a group for one topic. `topicTtlMs` returns the topic's `share.record.ttl.ms`. */
+export function settingsForTopic(
+  ofGroup: () => ShareGroupSettings,
+  topicTtlMs: () => number,
+): () => ShareGroupSettings {
+  let known: { group: ShareGroupSettings; ttlMs: number; settings: ShareGroupSettings } | undefined;
+  return () => {
+    const [group, ttlMs] = [ofGroup(), topicTtlMs()];
+    if (ttlMs === NO_LIMIT) return group;
+    if (known?.group !== group || known.ttlMs !== ttlMs) {
+      known = { group, ttlMs, settings: { ...group, rules: withTtl(group.rules ?? NO_RULES, ttlMs) } };
+    }
+    return known.settings;
+  };
+}
+
+function withTtl(rules: RecordRules, ttlMs: number): RecordRules {
+  return {
+    ...rules,
+    inspection: `${rules.inspection}\n${ttlMs}`,
+    expiration: rules.expiration?.limitedTo(ttlMs) ?? new RecordExpiration(false, ttlMs),
+  };
+}
+
 function recordRules(config: GroupConfig): RecordRules | undefined {
   const selector = config.get('share.filter.selector');
   const tags = config.get('share.filter.tags');
