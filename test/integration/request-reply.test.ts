@@ -54,8 +54,10 @@ describe('requests and replies', function () {
 
   it('time out, and do not reach workers of a share group after that', async () => {
     const requester = opened(new Requester({ brokers }));
-    const late = await requester.request({ topic: 'prices', value: 'late' }, { timeoutMs: 50 }).catch(String);
-    expect(late).to.match(/REQUEST_TIMED_OUT: prices: the request got no reply within 50 ms/);
+    const late = await requester
+      .request({ topic: 'prices', value: 'late' }, { timeoutMs: 1_000 })
+      .catch(String);
+    expect(late).to.match(/REQUEST_TIMED_OUT: prices: the request got no reply within 1000 ms/);
     const queue = opened(new QueueConsumer({ brokers, groupId: 'sellers', topics: ['prices'] }));
     const seen: string[] = [];
     void queue.run(async (job) => {

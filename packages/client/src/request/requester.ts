@@ -47,6 +47,8 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
   readonly #pending = new Map<string, Pending<R>>();
   /** Resolves with the partition for the replies. */
   #partition: Promise<number> | undefined;
+  /** Set while the topic for replies is created. */
+  #admin: Admin | undefined;
   #closing: Promise<void> | undefined;
 
   /** Does not connect yet. Throws INVALID_CONFIG. */
@@ -72,26 +74,18 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     { timeoutMs = TIMEOUT_MS }: RequestOptions = {},
   ): Promise<ConsumerRecord<Uint8Array, R>> {
     if (this.#closing !== undefined) throw closed();
-    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
-    const partition = await (this.#partition ??= this.#listen());
-    const leftMs = deadlineMs - this.#clock.monotonicMs();
     const id = newMemberId(this.#options.random ?? Math.random);
-    const headers = requestHeaders({
-      ...{ topic: this.#topic, partition, correlationId: Buffer.from(id), requesterId: this.#id },
-      expiresAtMs: Math.ceil(this.#clock.wallMs() + leftMs),
-    });
+    const expiresAtMs = Math.ceil(this.#clock.wallMs() + timeoutMs);
     return new Promise((resolve, reject) => {
       const late = (): void => {
         const text = `${record.topic}: the request got no reply within ${timeoutMs} ms`;
         this.#settle(id)?.reject(new TidemarkError('REQUEST_TIMED_OUT', text));
       };
-      const timer = this.#clock.setTimer(Math.max(0, leftMs), late);
+      const timer = this.#clock.setTimer(Math.max(0, timeoutMs), late);
       this.#pending.set(id, { resolve, reject, timer });
-      const sent = this.#producer.send({
-        ...record,
-        headers: [...recordHeaders(record.headers), ...headers],
-      });
-      sent.catch((error: unknown) => this.#settle(id)?.reject(error as TidemarkError));
+      this.#send(record, id, expiresAtMs).catch((error: unknown) =>
+        this.#settle(id)?.reject(error as TidemarkError),
+      );
     });
   }
 
@@ -107,7 +101,18 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   async #close(): Promise<void> {
     for (const id of [...this.#pending.keys()]) this.#settle(id)?.reject(closed());
-    await Promise.all([this.#producer.close(), this.#consumer.close()]);
+    await Promise.all([this.#producer.close(), this.#consumer.close(), this.#admin?.close()]);
+  }
+
+  async #send(record: ProducerRecord<K, V>, id: string, expiresAtMs: number): Promise<void> {
+    const partition = await (this.#partition ??= this.#listen());
+    // The request has timed out in the meantime, or the requester was closed.
+    if (!this.#pending.has(id)) return;
+    const headers = requestHeaders({
+      ...{ topic: this.#topic, partition, correlationId: Buffer.from(id), requesterId: this.#id },
+      expiresAtMs,
+    });
+    await this.#producer.send({ ...record, headers: [...recordHeaders(record.headers), ...headers] });
   }
 
   #settle(id: string): Pending<R> | undefined {
@@ -138,6 +143,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   async #partitions(): Promise<number> {
     const admin = new Admin(sharedOptions(this.#options));
+    this.#admin = admin;
     try {
       const configs = { 'retention.ms': `${RETENTION_MS}` };
       await admin.createTopic({ name: this.#topic, configs }).catch((error: unknown) => {
@@ -147,6 +153,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
       });
       return (await admin.describeTopic(this.#topic)).partitions.length;
     } finally {
+      this.#admin = undefined;
       await admin.close();
     }
   }
