@@ -15,6 +15,7 @@ import {
   type PartitionIndex,
   type Timer,
 } from '@tidemark/core';
+import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
 import type { Partition } from './partition.ts';
@@ -98,6 +99,7 @@ export class FetchSession {
   readonly #clock: Clock;
   readonly #responses: ByteBudget;
   readonly #maxPartitions: number;
+  readonly #readBarrier: ReadBarrier;
   readonly #entries = new Map<string, Entry>();
   /** Entries that may have readable data, in round-robin order. */
   readonly #ready = new Set<Entry>();
@@ -117,12 +119,14 @@ export class FetchSession {
     clock: Clock,
     responses: ByteBudget,
     maxPartitions: number,
+    readBarrier: ReadBarrier,
   ) {
     this.#find = find;
     this.#clock = clock;
     this.#pauses = new Pauses(clock);
     this.#responses = responses;
     this.#maxPartitions = maxPartitions;
+    this.#readBarrier = readBarrier;
   }
 
   get partitionCount(): number {
@@ -251,6 +255,7 @@ export class FetchSession {
     const pushes: SessionPush[] = [];
     let left = taken;
     let bytes = 0;
+    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
     // Visits each entry once per push. Entries that returned data move to the end and are tried again in the next push.
     for (const entry of [...this.#ready]) {
       if (left <= 0) {
@@ -259,13 +264,14 @@ export class FetchSession {
         break;
       }
       this.#ready.delete(entry);
-      const outcome = await readPartition(entry.partition, {
+      let outcome = await readPartition(entry.partition, {
         offset: entry.offset,
         currentLeaderEpoch: entry.currentLeaderEpoch,
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: bytes === 0,
       });
+      if (isBeyondEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
       if (this.#closed) break;
       if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
       if (outcome.failure !== undefined) {

@@ -2,6 +2,7 @@
 // memory for a response is reserved in the response budget before reading.
 
 import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
+import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
 import type { Partition } from './partition.ts';
@@ -39,6 +40,7 @@ export class FetchPath {
   readonly #purgatory: FetchPurgatory;
   readonly #responses: ByteBudget;
   readonly #maxBytes: number;
+  readonly #readBarrier: ReadBarrier;
   /** Where the next request starts to read, as a fraction of its partitions. Varies so that no partition is always served last. */
   #start = 0;
 
@@ -48,11 +50,13 @@ export class FetchPath {
     purgatory: FetchPurgatory,
     responses: ByteBudget,
     maxBytes: number,
+    readBarrier: ReadBarrier,
   ) {
     this.#find = find;
     this.#purgatory = purgatory;
     this.#responses = responses;
     this.#maxBytes = maxBytes;
+    this.#readBarrier = readBarrier;
   }
 
   /**
@@ -128,6 +132,7 @@ export class FetchPath {
     const outcomes = new Array<FetchOutcome>(targets.length);
     let left = limit;
     let anything = false;
+    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
     for (let turn = 0; turn < targets.length; turn++) {
       const at = (start + turn) % targets.length;
       const { request: each, partition } = targets[at]!;
@@ -145,6 +150,7 @@ export class FetchPath {
       const reading = readPartition(partition, range);
       let outcome = reading instanceof Promise ? await reading : reading;
       if (isWithoutRecords(outcome)) outcome = await afterEmptyBatches(partition, range, outcome);
+      if (isBeyondEnd(outcome, range.offset)) outcome = await beyondEnd.confirm(partition, outcome);
       outcomes[at] = outcome;
       left = Math.max(0, left - outcome.sizeBytes);
       anything ||= outcome.sizeBytes > 0;

@@ -25,6 +25,7 @@ import type {
 } from '@tidemark/controller';
 import { saysDiskFull, type LogFolder } from '@tidemark/log';
 import { readBatchHeader, type Codecs } from '@tidemark/record';
+import type { ReadBarrier } from './beyond-end.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { FetchPath, type Fetching } from './fetch.ts';
 import { FetchPurgatory } from './fetch-purgatory.ts';
@@ -116,6 +117,7 @@ export interface ReplicaManagerOptions {
   ) => Promise<ResponseTo<C> | Failure>;
   /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
   readonly isIsolated: () => boolean;
+  readonly readBarrier: ReadBarrier;
   readonly folder: LogFolder;
   readonly metadata: MetadataSource;
   readonly codecs: Codecs;
@@ -222,7 +224,13 @@ export class ReplicaManager implements TransactionPartitions {
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
     this.#joins = new TransactionJoins();
     this.#produce = new ProducePath(find, clock, options.codecs, limits, this.#joins, options.observer);
-    this.#fetch = new FetchPath(find, this.#purgatory, this.responseBudget, limits.maxFetchBytes);
+    this.#fetch = new FetchPath(
+      find,
+      this.#purgatory,
+      this.responseBudget,
+      limits.maxFetchBytes,
+      options.readBarrier,
+    );
   }
 
   /** Opens the partitions in the current image, removes all others, and follows the image until `close`. */
@@ -318,6 +326,7 @@ export class ReplicaManager implements TransactionPartitions {
       this.#options.clock,
       this.responseBudget,
       this.#options.limits.maxPartitionsPerStream,
+      this.#options.readBarrier,
     );
   }
 

@@ -197,6 +197,23 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     expect(await asked()).to.equal('NOT_LEADER_OR_FOLLOWER');
   });
 
+  it('does not report an offset above its log as invalid while it does not know of the next leader yet', async () => {
+    await committed();
+    const session = node.replicas.openFetchSession();
+    session.grant(1_000_000);
+    node.catchUp = () => failure('REQUEST_TIMED_OUT');
+    session.add({ ...from('t', 5), positionId: 7 });
+    const unsure = { failure: { error: 'NOT_LEADER_OR_FOLLOWER' }, positionId: 7 };
+    expect(await node.clock.settle(session.next())).to.containSubset([unsure]);
+    session.close();
+    node.catchUp = () => {
+      node.change(change(topicId, { leader: 2 }));
+      return undefined;
+    };
+    const { outcomes } = await node.clock.settle(node.poll([from('t', 5)], 60_000));
+    expect(outcomes).to.containSubset([{ failure: { error: 'NOT_LEADER_OR_FOLLOWER' } }]);
+  });
+
   it('returns the log start offset, but not the end offset, which may be outdated', async () => {
     await committed();
     const asked = async (kind: 'start' | 'end'): Promise<unknown> => {

@@ -8,6 +8,7 @@ import {
   failure,
   type BrokerEpoch,
   type BrokerId,
+  type Failure,
   type IsolationLevel,
   type LeaderEpoch,
   type Network,
@@ -98,6 +99,8 @@ export class ReplicaNode {
   diskFullCount = 0;
   /** The machine has crashed. Errors of its remaining operations are ignored. */
   isDead = false;
+  /** Called when the broker makes sure that its metadata is current. */
+  catchUp = (): Failure | undefined => undefined;
   image = MetadataImage.empty();
   readonly #listeners = new Set<(image: MetadataImage, previous: MetadataImage) => void>();
   #folder: LogFolder | undefined;
@@ -149,6 +152,7 @@ export class ReplicaNode {
           return Promise.resolve(isTaken ? taken : failure('NOT_CONTROLLER'));
         },
         isIsolated: () => this.isIsolated,
+        readBarrier: () => Promise.resolve(this.catchUp() ?? { ok: true }),
         folder,
         metadata: this,
         codecs,

@@ -163,6 +163,7 @@ export function replicaManager(
     peers: metadata.peerChannel(peerChannels.replica),
     submit: (command, timeoutMs) => metadata.submit(command, timeoutMs),
     isIsolated: () => lifecycle.isIsolated,
+    readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),
     observer: observer.replicas,
     onError: (cause, doing) => log.error({ err: cause }, doing),
   });
