@@ -154,6 +154,15 @@ describe('a consumer with the new group protocol', () => {
     expect(one.assignment).to.have.length(6);
   });
 
+  it('tells the coordinator its rack', async () => {
+    const one = story.member({ ...consumer, 'client.rack': 'eu-1a' });
+    one.subscribe(['orders']);
+    await story.settles(one);
+    expect(fixture.coordinator.describe('billing')).to.containSubset({
+      members: [{ consumer: { rack: 'eu-1a' } }],
+    });
+  });
+
   it('uses the assignor that is configured, and rejects settings of the classic protocol', async () => {
     const one = story.member({ ...consumer, 'group.remote.assignor': 'range' });
     one.subscribe(['orders']);

@@ -283,7 +283,7 @@ export class MembershipTranscript {
       groupId: 'g',
       instanceId: given.get('instance'),
       clientId: name,
-      ...{ protocol: 'classic', remoteAssignor: undefined },
+      ...{ protocol: 'classic', remoteAssignor: undefined, rack: undefined },
       sessionTimeoutMs: 45_000,
       heartbeatIntervalMs: 3000,
       maxPollIntervalMs: Number(given.get('poll') ?? 300_000),

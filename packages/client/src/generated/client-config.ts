@@ -222,6 +222,8 @@ export interface ConsumerConfigOptions extends ClientConfigOptions {
   readonly 'group.protocol'?: 'classic' | 'consumer' | undefined;
   /** The assignor of the coordinator if group.protocol is `consumer`. If the members disagree, the group uses the one that most of them name. If empty, the brokers choose. _enum · default empty · one of ``, `uniform`, `range`_ */
   readonly 'group.remote.assignor'?: '' | 'uniform' | 'range' | undefined;
+  /** The location of this consumer, like broker.rack. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack. Consumers still read from the leader. _string · default empty_ */
+  readonly 'client.rack'?: string | undefined;
   /** If the coordinator receives no heartbeat from a member for this time, it reassigns the member’s partitions. It must be between group.min.session.timeout.ms and group.max.session.timeout.ms of the brokers. _int, ms · default `45000` · at least 1_ */
   readonly 'session.timeout.ms'?: ConfigNumber | undefined;
   /** How often a member sends a heartbeat to the coordinator. The response also tells the member about rebalances. _int, ms · default `3000` · at least 1_ */
@@ -250,6 +252,7 @@ export interface ConsumerConfigOptions extends ClientConfigOptions {
   /** @deprecated Did you mean group.instance.id? */ readonly groupInstanceId?: UnknownSetting<'Did you mean group.instance.id?'>;
   /** @deprecated Did you mean group.protocol? */ readonly groupProtocol?: UnknownSetting<'Did you mean group.protocol?'>;
   /** @deprecated Did you mean group.remote.assignor? */ readonly groupRemoteAssignor?: UnknownSetting<'Did you mean group.remote.assignor?'>;
+  /** @deprecated Did you mean client.rack? */ readonly clientRack?: UnknownSetting<'Did you mean client.rack?'>;
   /** @deprecated Did you mean session.timeout.ms? */ readonly sessionTimeoutMs?: UnknownSetting<'Did you mean session.timeout.ms?'>;
   /** @deprecated Did you mean session.timeout.ms? */ readonly sessionTimeout?: UnknownSetting<'Did you mean session.timeout.ms?'>;
   /** @deprecated Did you mean heartbeat.interval.ms? */ readonly heartbeatIntervalMs?: UnknownSetting<'Did you mean heartbeat.interval.ms?'>;

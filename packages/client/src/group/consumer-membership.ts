@@ -219,6 +219,7 @@ export class ConsumerMembership implements GroupMembership {
         : { partitions: owned.map(({ topic, partition }) => ({ topic, partition })) },
       ...(isFull ? { rebalanceTimeoutMs: settings.maxPollIntervalMs } : {}),
       ...(isFull && settings.remoteAssignor !== undefined ? { serverAssignor: settings.remoteAssignor } : {}),
+      ...(isFull && settings.rack !== undefined ? { rackId: settings.rack } : {}),
     };
   }
 

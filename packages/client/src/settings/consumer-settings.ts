@@ -39,6 +39,8 @@ export interface GroupSettings {
   readonly protocol: 'classic' | 'consumer';
   /** `group.remote.assignor`; undefined for the default of the broker. */
   readonly remoteAssignor: string | undefined;
+  /** `client.rack` */
+  readonly rack: string | undefined;
   readonly sessionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   /** Also limits how long a rebalance waits for the application. */
@@ -108,6 +110,7 @@ function groupSettings(config: ConsumerConfig): GroupSettings {
     clientId: config.get('client.id'),
     protocol: groupProtocolOf(config),
     remoteAssignor: config.get('group.remote.assignor') || undefined,
+    rack: config.get('client.rack') || undefined,
     sessionTimeoutMs: config.getInt('session.timeout.ms'),
     heartbeatIntervalMs: config.getInt('heartbeat.interval.ms'),
     maxPollIntervalMs: config.getInt('max.poll.interval.ms'),

@@ -312,6 +312,10 @@ const consumerSpecs = {
     scope,
     doc: 'The assignor of the coordinator if group.protocol is `consumer`. If the members disagree, the group uses the one that most of them name. If empty, the brokers choose.',
   }),
+  'client.rack': string('', {
+    scope,
+    doc: 'The location of this consumer, like broker.rack. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack. Consumers still read from the leader.',
+  }),
   'session.timeout.ms': int(45_000, {
     scope,
     min: 1,
