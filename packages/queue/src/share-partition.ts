@@ -73,6 +73,7 @@ export class SharePartition {
   readonly #dead = new DeadLetters();
   /** Records before this offset were deleted from the log. */
   #deletedTo = 0;
+  #deletedCount = 0;
   readonly #inspection: Inspection;
 
   /** `state.startOffset` must be decided. */
@@ -127,6 +128,11 @@ export class SharePartition {
   /** Number of records that were given up without a dead letter. */
   get droppedCount(): number {
     return this.#dead.droppedCount;
+  }
+
+  /** Number of records that were deleted from the log before they were finished. Includes offsets without a record that were not read yet. */
+  get deletedCount(): number {
+    return this.#deletedCount;
   }
 
   /** When to call `tick`, in monotonic ms. */
@@ -271,8 +277,12 @@ export class SharePartition {
     if (logStartOffset <= this.#deletedTo) return;
     this.#deletedTo = logStartOffset;
     this.#eachRun(this.#states.start, logStartOffset - 1, (run) => {
-      if (!isFinished(run.state)) this.#finish(run, ARCHIVED);
+      if (isFinished(run.state)) return;
+      this.#deletedCount += run.last + 1 - run.first;
+      this.#finish(run, ARCHIVED);
     });
+    // A new group that starts at the beginning of the log has the offset 0, also if the first records were deleted long ago.
+    if (this.#states.end > 0) this.#deletedCount += Math.max(0, logStartOffset - this.#states.end);
     this.#advance();
     this.#states.skipTo(logStartOffset);
   }

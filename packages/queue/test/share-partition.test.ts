@@ -205,6 +205,13 @@ describe('a share partition', () => {
     expect(scene.say('a', 'accept', 0, 9)).equal('ok');
     scene.partition.logStartMoved(1_000_000);
     expect(scene.partition.nextOffset).equal(1_000_000);
+    expect(scene.partition.deletedCount).equal(1_000_000 - 5);
+  });
+
+  it('does not count records as missed that were deleted before the group began', () => {
+    const { partition } = new Scene();
+    partition.logStartMoved(50);
+    expect(partition.deletedCount).equal(0);
   });
 
   it('takes back what a member has not received', () => {

@@ -26,6 +26,12 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
     byGroup('droppedCount'),
   );
   add(
+    'tidemark_share_records_deleted',
+    'Number of records that retention or an operator has deleted since the start, before share groups had finished them. A new leader of a partition can count some of them again.',
+    ['group'],
+    byGroup('deletedCount'),
+  );
+  add(
     'tidemark_share_records_filtered',
     'Number of records that the filters of share groups have passed over since the start. A new leader of a partition can count some of them again.',
     ['group'],

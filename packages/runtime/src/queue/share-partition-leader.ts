@@ -139,6 +139,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#records?.droppedCount ?? 0;
   }
 
+  /** Number of records that were deleted from the log before they were finished. */
+  get deletedCount(): number {
+    return this.#records?.deletedCount ?? 0;
+  }
+
   /** Number of records that the filter of the group passed over. */
   get filteredCount(): number {
     return this.#reader.filteredCount;

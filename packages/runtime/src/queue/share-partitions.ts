@@ -36,7 +36,7 @@ export interface SharePartitionsOptions {
 const IDLE_MS = 300_000;
 /** For metrics. The records of further groups are not counted. */
 const MAX_COUNTED_GROUPS = 1_000;
-const COUNTS = ['droppedCount', 'filteredCount'] as const;
+const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
 
 export class SharePartitions implements LeadershipListener {
   readonly #options: SharePartitionsOptions;
@@ -48,7 +48,11 @@ export class SharePartitions implements LeadershipListener {
     { readonly leading: LeadingReplica; readonly groups: Map<string, SharePartitionLeader> }
   >();
   /** Records of partitions that are not served any more. */
-  readonly #past = { droppedCount: new Map<string, number>(), filteredCount: new Map<string, number>() };
+  readonly #past = {
+    droppedCount: new Map<string, number>(),
+    deletedCount: new Map<string, number>(),
+    filteredCount: new Map<string, number>(),
+  };
   #unfollow: (() => void) | undefined;
 
   constructor(options: SharePartitionsOptions) {
