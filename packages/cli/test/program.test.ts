@@ -120,6 +120,7 @@ describe('command line', () => {
       [['consume', 'x', '-g', 'g', '--from', '47'], 'the group continues at its committed offsets'],
       [['consume', 'x', '-g', 'g', '-p', '1'], '--partition and -g exclude each other'],
       [['consume', 'x', '-q', 'g', '-g', 'g'], '-g and -q exclude each other'],
+      [['consume', 'x', '--ack', 'reject'], '--ack without a share group'],
       [['consume', 'x', '-q', 'g', '--from', 'end'], 'the group decides where it starts'],
       [['group', 'seek', 'g'], 'no position is given'],
       [['group', 'seek', 'g', '--to', 'start', '--to-group', 'h'], 'exclude each other'],

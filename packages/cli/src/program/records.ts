@@ -2,6 +2,7 @@
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander';
 import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
 
+export const ACKNOWLEDGEMENTS = ['accept', 'release', 'fail', 'reject'] as const;
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 function ignoreOption(): Option {
@@ -27,6 +28,11 @@ export function declareRecords(host: Host, program: Command): void {
       .addArgument(new Argument('[topic...]', 'name of a topic; with -g or -q several'))
       .option('-g, --group <group>', 'read as a member of this group and commit offsets')
       .option('-q, --queue <group>', 'take records as a worker of this share group, and acknowledge them')
+      .addOption(
+        new Option('--ack <result>', 'with -q: the result of each printed record (default: accept)').choices(
+          ACKNOWLEDGEMENTS,
+        ),
+      )
       .option(
         '--commit-interval <duration>',
         'with -g: how often to commit the offsets of printed records',
@@ -61,8 +67,9 @@ record of the oldest open transaction.
 With -g, reading starts at the group's committed offsets, or at --from (start or end) if it has none. The offsets of printed records are
 committed at every interval and at the end. To show the members and the lag: tidemark group describe GROUP.
 
-With -q, each record goes to one worker of the group. It is finished when it was printed. A new group gets only new records, unless you set
-share.auto.offset.reset with \`tidemark group alter\` first.`,
+With -q, each record goes to one worker of the group. A new group gets only new records, unless you set share.auto.offset.reset with
+\`tidemark group alter\` first. A printed record is finished, unless --ack says otherwise: release delivers it again at once, fail does so after the
+retry delay and counts the attempt, and reject makes it a dead letter.`,
       ),
     async () => (await import('../commands/records/consume.ts')).consume,
   );

@@ -1,4 +1,4 @@
-// Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is accepted when it was written to stdout.
+// Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is acknowledged when it was written to stdout.
 import { QueueConsumer, type Job } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
@@ -27,7 +27,7 @@ export async function consumeQueue(
 ): Promise<undefined> {
   checkOptions(options);
   const groupId = options.queue!;
-  const { num = Infinity } = options;
+  const { num = Infinity, ack = 'accept' } = options;
   const { stderr, stdout } = context.io;
   for (const topic of topics) await requireTopic(context.cluster, topic);
   await warnOfNewGroup(context, groupId);
@@ -47,7 +47,7 @@ export async function consumeQueue(
         await job.release();
         break;
       }
-      void job.accept();
+      void job[ack]();
       count += 1;
       if (count >= num) break;
     }

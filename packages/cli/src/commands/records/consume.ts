@@ -37,6 +37,9 @@ export async function consume(
     const { consumeQueue } = await import('./consume-queue.ts');
     return consumeQueue(context, topics, options, style);
   }
+  if (options.ack !== undefined) {
+    throw usageFailure('--ack without a share group', 'name the group with -q GROUP');
+  }
   if (options.group !== undefined) {
     const { consumeInGroup } = await import('./consume-group.ts');
     return consumeInGroup(context, topics, options, style);

@@ -6,6 +6,7 @@ import type { HeaderView } from '../../format/json-bytes.ts';
 import { compileFilter, type RecordFilter } from '../../format/record-filter.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import { formatCount } from '../../output/quantity.ts';
+import type { ACKNOWLEDGEMENTS } from '../../program/records.ts';
 import { RecordOutput, type Style } from './record-output.ts';
 import type { Span } from './record-range.ts';
 
@@ -19,6 +20,7 @@ export interface ConsumeOptions {
   readonly partition?: readonly string[];
   readonly group?: string;
   readonly queue?: string;
+  readonly ack?: (typeof ACKNOWLEDGEMENTS)[number];
   readonly commitInterval?: number;
   readonly to?: string;
   readonly filter?: readonly string[];
