@@ -188,7 +188,11 @@ export function groupCoordinator(
     ...{ self, clock, prng, codecs },
     image: () => replicas.image,
     shareOffsets: {
-      start: (partition) => starts.find({ ...partition, ...resetOf(partition.groupId) }),
+      start: async (partition) => {
+        // The start is decided only once, and the group may have got its settings just before its first member joined.
+        const current = await metadata.readBarrier(settings.lifecycle.requestTimeoutMs);
+        return current.ok ? starts.find({ ...partition, ...resetOf(partition.groupId) }) : current;
+      },
       end: (partition) => starts.end({ ...partition, ...resetOf(partition.groupId) }),
     },
     onError: (cause, doing) => log.error({ err: cause }, doing),
