@@ -11,7 +11,7 @@ const SIMULATED =
   'packages/{core,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,runtime,simulation}/test/**/*.test.ts';
 const COMMANDS = [
   'packages/cli/test/**/*.test.ts',
-  'test/integration/{cli-*,dev-cluster,packages,tasks}.test.ts',
+  'test/integration/{cli-*,dev-cluster,packages,queue-concepts,tasks}.test.ts',
 ];
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/gm;
 const NAMED = /^(?:SLOW|FAILED) .*$/gm;
