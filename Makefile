@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-requests bench-schedules bench-scaling bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 
 node_modules/.package-lock.json: package-lock.json .npmrc
@@ -62,6 +62,10 @@ bench: build
 # How long requests take until the reply, with workers of a consumer group and of a share group. Options: ARGS="--kinds queue --rates 1000"
 bench-requests: build
 	node packages/bench/dist/requests/main.js $(ARGS)
+
+# How long an urgent record takes to overtake the backlog of a share group. Options: ARGS="--backlogs 1000000,10000000"
+bench-priorities: build
+	node packages/bench/dist/priorities/main.js $(ARGS)
 
 # How late scheduled records are delivered. ROCKETMQ: a folder for RocketMQ's jars, which Maven downloads, to compare with its timer.
 bench-schedules: build

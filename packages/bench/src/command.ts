@@ -16,3 +16,11 @@ export async function runCommand<Options>(
   if (options === undefined) process.stdout.write(usage);
   else await run(options);
 }
+
+/** Parses the value of an option. Throws unless it is a whole number above 0. */
+export function positive(name: string, text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 1)
+    throw new Error(`--${name}: "${text}" is not a whole number above 0`);
+  return value;
+}

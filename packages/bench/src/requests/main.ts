@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Admin, Requester } from '@tidemark/client';
-import { runCommand } from '../command.ts';
+import { positive, runCommand } from '../command.ts';
 import { processUsage } from '../process-usage.ts';
 import { alignedTable, count, fixed } from '../report.ts';
 import { median } from '../rounds.ts';
@@ -77,13 +77,6 @@ function parse(): Options {
     ...{ workers: number('workers'), partitions: number('partitions') },
     ...{ seconds: number('seconds'), rounds: number('rounds') },
   };
-}
-
-function positive(name: string, text: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 1)
-    throw new Error(`--${name}: "${text}" is not a whole number above 0`);
-  return value;
 }
 
 async function measure(
