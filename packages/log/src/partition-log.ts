@@ -241,8 +241,8 @@ export class PartitionLog {
 
   /**
    * Everything below this offset is committed and belongs to transactions that have ended (KIP-98): the high watermark, or the first offset
-   * of a transaction that is open or whose marker is not committed yet. At least the log start offset, because DeleteRecords and retention
-   * do not wait for transactions.
+   * of a transaction that is open or whose marker is not committed yet. At least the log start offset, because DeleteRecords
+   * does not wait for transactions.
    */
   lastStableOffset(highWatermark: Offset): Offset {
     const { producers, logStartOffset } = this.#state;
@@ -375,7 +375,7 @@ export class PartitionLog {
   }
 
   /**
-   * Removes segments below the high watermark that exceed the retention time or size, and producers that have expired. Returns the number of
+   * Removes segments below the last stable offset that exceed the retention time or size, and producers that have expired. Returns the number of
    * segments. `nowMs` is the wall clock.
    */
   async runRetention(nowMs: number, highWatermark: Offset): Promise<number> {
@@ -387,7 +387,9 @@ export class PartitionLog {
       // Monotonic, because a producer that is forgotten after a jump of the wall clock could skip or repeat records.
       const monotonicMs = this.#context.clock.monotonicMs();
       this.#state.producers.expire(monotonicMs, this.#state.config.producerIdExpirationMs);
-      const limit = Math.min(highWatermark, this.#acknowledgeable, this.#state.flushedOffset);
+      // Kafka uses the high watermark, and so can delete a part of a transaction that is committed later.
+      const stable = this.lastStableOffset(highWatermark);
+      const limit = Math.min(stable, this.#acknowledgeable, this.#state.flushedOffset);
       if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#rollIdle();
       return this.#retention.run(nowMs, limit, () => this.#queue.revertible);
     });

@@ -131,6 +131,27 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     await world.folder.close();
   });
 
+  it('is kept by retention until it has ended', async () => {
+    const world = await openFolder();
+    const log = await openLog(world, { ...smallSegments, retentionBytes: 1 });
+    const fill = async (): Promise<void> => {
+      const { segmentCount } = log;
+      while (log.segmentCount < segmentCount + 2) await appended(log, { records: 20, text: 'plain' });
+    };
+    await fill();
+    const producer = new Transactor(log, 1);
+    const firstOffset = log.logEndOffset;
+    producer.write('a');
+    await fill();
+    await log.runRetention(0, log.logEndOffset);
+    expect(log.logStartOffset).within(1, firstOffset);
+    producer.end('commit');
+    await log.flush();
+    await log.runRetention(0, log.logEndOffset);
+    expect(log.logStartOffset).above(firstOffset);
+    await world.folder.close();
+  });
+
   it('is never forgotten while it is open', async () => {
     const world = await openFolder(undefined, { maxProducerIds: 2 });
     const log = await openLog(world);
