@@ -1,6 +1,7 @@
 // Transactions over the Kafka protocol, against a real broker.
 
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { Producer, ProducerFenced } from '@tidemark/client';
 import { errorName } from '@tidemark/core';
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
@@ -78,6 +79,35 @@ describe('transactions over the Kafka protocol', () => {
       expect(offset).to.equal('UNSTABLE_OFFSET_COMMIT');
     }
   };
+
+  it('lets producers of both protocols replace each other with the same transactional ID', async () => {
+    const topic = await newTopic();
+    const first = new TransactionalProducer(client, 'mixed', 0);
+    await first.init();
+    expect(await first.addPartitions(topic, 0)).to.equal('ok');
+    expect(await first.send(topic, ['left open by the first'])).to.equal('ok');
+    const second = new Producer({
+      brokers: [`127.0.0.1:${broker.port}`],
+      config: { 'transactional.id': 'mixed' },
+    });
+    try {
+      await second.transaction((tx) => tx.send({ topic, value: 'second' }));
+      let late = await first.end('commit');
+      while (late === 'CONCURRENT_TRANSACTIONS') late = await first.end('commit');
+      expect(late).to.equal('PRODUCER_FENCED');
+      const third = new TransactionalProducer(client, 'mixed', 2);
+      const replaced = second.transaction(async (tx) => {
+        await tx.send({ topic, value: 'left open by the second' });
+        await third.init();
+      });
+      expect(await replaced.catch((error: unknown) => error)).to.be.instanceOf(ProducerFenced);
+      expect(await third.send(topic, ['third'])).to.equal('ok');
+      expect(await third.end('commit')).to.equal('ok');
+      expect(await committed(topic, 2)).to.deep.equal(['second', 'third']);
+    } finally {
+      await second.close();
+    }
+  });
 
   for (const version of [0, 2] as const) {
     it(`commits and aborts records and offsets together, with transaction version ${version}`, async () => {
