@@ -224,7 +224,10 @@ describe('the admin requests of the Kafka protocol', () => {
   it('has configs of groups that need not exist, with their defaults', async () => {
     const GROUP = 32;
     const name = 'share.heartbeat.interval.ms';
-    const configs = [{ name, configOperation: 0, value: '6000' }];
+    const configs = [
+      { name, configOperation: 0, value: '6000' },
+      { name: 'share.order', configOperation: 0, value: 'key' },
+    ];
     const resources = ['workers', ''].map((resourceName) => ({ resourceType: GROUP, resourceName, configs }));
     const altered = await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     expect(altered.responses.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42]);
@@ -237,6 +240,10 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(found.get(name)!.synonyms).to.deep.equal([
       { name, value: '6000', source: 8 },
       { name: `group.${name}`, value: '5000', source: 5 },
+    ]);
+    expect(found.get('share.order')!.synonyms).to.deep.equal([
+      { name: 'share.order', value: 'key', source: 8 },
+      { name: 'share.order', value: 'none', source: 5 },
     ]);
     expect(found.get('share.auto.offset.reset')).to.include({ value: 'latest', configSource: 5 });
     const listed = await client.ask(apis.listConfigResources, 1, { resourceTypes: [GROUP] });

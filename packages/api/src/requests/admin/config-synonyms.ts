@@ -10,6 +10,7 @@ import {
   type ConfigEntry,
   type ConfigName,
   type ConfigOverrides,
+  groupConfigOf,
 } from '@tidemark/core';
 
 const NONE: ConfigOverrides = new Map();
@@ -35,7 +36,9 @@ export function configSynonyms(
     const overrides = source.kind === 'dynamic-topic' || source.kind === 'dynamic-group' ? [entry] : [];
     // Only topics or groups have these configs.
     if (['topic', 'group'].includes(descriptor.scope) && descriptor.brokerDefault === undefined) {
-      return overrides.length > 0 ? overrides : [entry];
+      // Kafka lists the default of these only for groups.
+      const defaults = source.kind === 'dynamic-group' ? groupConfigOf(node, NONE).entries() : [];
+      return [entry, ...defaults.filter((each) => each.name === entry.name)];
     }
     const set = levels.filter((config) => config.isSet(name)).map(at);
     // The default can depend on other settings, so the value in force is more accurate.
