@@ -3,6 +3,7 @@ import { Producer, jsonSerializer } from '@tidemark/client';
 import type { Receipt } from '@tidemark/client';
 import { batchCompression, RecordCursor } from '@tidemark/record';
 import { nodeCodecs } from '@tidemark/compression';
+import { scheduledHeaders } from '../src/producer/producer-record.ts';
 import { numbered, rejection, startFixture } from './fixture.ts';
 import type { Fixture } from './fixture.ts';
 import { quiet, until } from './test-clock.ts';
@@ -269,6 +270,24 @@ describe('Producer', () => {
     expect(values()).to.deep.equal(['{"a":[true]}']);
     const refused = await rejection(producer.send({ topic: 'orders', value: 1n }));
     expect(refused.message).to.match(/INVALID_RECORD.*"orders" cannot be serialized.*BigInt/);
+  });
+
+  it('fails a record whose schedule is not a number, and sends the others', async () => {
+    const producer = fixture.producer();
+    const sent = producer.send({ topic: 'orders', value: 'a' });
+    const text = rejection(
+      producer.send({ topic: 'orders', value: 'b', delayMs: '5s' as unknown as number }),
+    );
+    const notANumber = rejection(producer.send({ topic: 'orders', value: 'c', deliverAtMs: NaN }));
+    expect((await text).message).to.match(/INVALID_RECORD.*delayMs is '5s', but must be a number/);
+    expect((await notANumber).message).to.match(/INVALID_RECORD.*deliverAtMs is NaN/);
+    await sent;
+    expect(values()).to.deep.equal(['a']);
+  });
+
+  it('schedules a record with a negative delay or time for now', () => {
+    const sent = [{ delayMs: -5 }, { deliverAtMs: -5 }].flatMap((schedule) => scheduledHeaders(schedule));
+    expect(sent.map(({ value }) => Buffer.from(value!).toString())).to.deep.equal(['0', '0']);
   });
 
   it('fails a record whose key, value or header is neither text nor bytes, and sends the others', async () => {

@@ -1,5 +1,6 @@
 // A record as passed by the application.
 import { Buffer } from 'node:buffer';
+import { inspect } from 'node:util';
 import type { RecordHeader } from '@tidemark/record';
 
 export type HeaderValue = Uint8Array | string | null;
@@ -21,7 +22,7 @@ export interface ProducerRecord<K, V> {
   readonly timestampMs?: number | undefined;
   /** Deliver the record at this time, in milliseconds since the Unix epoch, up to 366 days from now. A time in the past means now. */
   readonly deliverAtMs?: number | undefined;
-  /** Deliver the record after this time, in milliseconds. In a transaction, it is counted from the commit. Set only one of the two. */
+  /** Deliver the record after this time, in milliseconds. A negative delay means now. In a transaction, it is counted from the commit. Set only one of the two. */
   readonly delayMs?: number | undefined;
 }
 
@@ -41,7 +42,7 @@ export function recordHeaders(headers: HeadersInput | undefined): readonly Recor
   return Object.entries(headers).map(([key, value]) => recordHeader(key, value));
 }
 
-/** With those of the schedule, which the broker removes before the delivery. */
+/** With those of the schedule, which the broker removes before the delivery. Throws TypeError if a time is not a number. */
 export function scheduledHeaders({
   headers,
   deliverAtMs,
@@ -50,15 +51,17 @@ export function scheduledHeaders({
   const given = recordHeaders(headers);
   if (deliverAtMs === undefined && delayMs === undefined) return given;
   const added: RecordHeader[] = [];
-  if (deliverAtMs !== undefined) added.push(numberHeader('tidemark.deliver.at', deliverAtMs));
-  if (delayMs !== undefined) added.push(numberHeader('tidemark.delay.ms', delayMs));
+  if (deliverAtMs !== undefined) added.push(timeHeader('tidemark.deliver.at', 'deliverAtMs', deliverAtMs));
+  if (delayMs !== undefined) added.push(timeHeader('tidemark.delay.ms', 'delayMs', delayMs));
   return [...given, ...added];
 }
 
-const numberHeader = (key: string, value: number): RecordHeader => ({
-  key,
-  value: Buffer.from(String(Math.ceil(value))),
-});
+function timeHeader(key: string, field: string, value: number): RecordHeader {
+  // Negative values are in the past, which means now. Brokers accept none in a header.
+  const wholeMs = Math.max(0, Math.ceil(value));
+  if (Number.isFinite(wholeMs)) return { key, value: Buffer.from(String(wholeMs)) };
+  throw new TypeError(`${field} is ${inspect(value)}, but must be a number of milliseconds`);
+}
 
 function isList(headers: HeadersInput): headers is HeaderList {
   return Array.isArray(headers);
