@@ -171,7 +171,8 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
 
   /**
    * Replies to a request from a `Requester`, or from ReplyingKafkaTemplate of Spring for Apache Kafka. Resolves with true when the reply is stored, and
-   * with false if the requester has stopped waiting. Throws INVALID_REQUEST if the record is not a request.
+   * with false if the requester has stopped waiting. Throws INVALID_REQUEST if the record is not a request, and INVALID_RECORD if the value is
+   * neither text nor bytes.
    */
   reply(record: ConsumerRecord<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
     return this.#replies.send(record, value, options);

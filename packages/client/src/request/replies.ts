@@ -28,6 +28,7 @@ export class Replies {
   /** See `Consumer.reply`. */
   async send(to: Requested, value: Bytes | null, { headers }: ReplyOptions): Promise<boolean> {
     const address = addressOf(to);
+    requireBytes(value);
     if (this.#isLate(address)) return false;
     // Asks meanwhile, so that the reply does not wait for the answer.
     const isGone = this.#requesters.isGone(address);
@@ -58,6 +59,13 @@ export class Replies {
   #config(): ClientOptions['config'] {
     return { ...sharedOptions(this.#options).config, 'linger.ms': 0 } as ClientOptions['config'];
   }
+}
+
+/** JavaScript callers may pass anything. The producer's error would recommend a serializer, which consumers do not have. */
+function requireBytes(value: unknown): void {
+  if (value === undefined || value === null || typeof value === 'string' || ArrayBuffer.isView(value)) return;
+  const text = `the reply is of type ${typeof value}; pass text or bytes, for example JSON.stringify(value)`;
+  throw new TidemarkError('INVALID_RECORD', text);
 }
 
 function addressOf({ headers, topic, partition, offset }: Requested): ReplyAddress {
