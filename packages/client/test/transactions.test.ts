@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import {
   CommitFailed,
   ProducerFenced,
+  QueueConsumer,
   TransactionNotVisible,
   TransactionOutcomeUnknown,
 } from '@tidemark/client';
@@ -70,6 +71,21 @@ describe('a transactional producer', () => {
     expect((await rejection(failed)).error).to.equal('MESSAGE_TOO_LARGE');
     await writer.transaction(write('b'));
     expect(committed()).to.deep.equal(['b']);
+  });
+
+  it('aborts if it gets a queue consumer for the offsets, and says why', async () => {
+    const queue = new QueueConsumer({
+      brokers: fixture.cluster.bootstrap,
+      groupId: 'workers',
+      topics: ['audit'],
+    });
+    const failed = producer().transaction(async (tx) => {
+      await tx.send({ topic: 'orders', value: 'a' });
+      await tx.sendOffsets(queue as never);
+    });
+    const { message } = await rejection(failed).finally(() => queue.close());
+    expect(message).to.match(/INVALID_REQUEST.*QueueConsumer cannot be part of a transaction/);
+    expect(committed()).to.deep.equal([]);
   });
 
   it('sends nothing for a transaction without records', async () => {

@@ -57,6 +57,12 @@ export function commitFor(
   });
   return {
     async commitInTransaction(producer, offsets, timeoutMs) {
+      // JavaScript callers may pass a QueueConsumer, which has no such property.
+      if ((groupId as string | undefined) === undefined) {
+        const text =
+          'sendOffsets needs a Consumer or its groupMetadata(); the acknowledgements of a QueueConsumer cannot be part of a transaction, so accept the job after the commit';
+        throw new TidemarkError('INVALID_REQUEST', text);
+      }
       if (offsets === undefined) {
         const text = `offsets are missing: pass them with the metadata of group ${groupId}, or pass the consumer instead to commit its positions`;
         throw new TidemarkError('INVALID_REQUEST', text);
