@@ -40,11 +40,12 @@ A group keeps dead letters if it has a topic for them:
       .description('Deliver records again that a share group has given up; other groups do not get them')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('<record...>', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
+      .option('--force', 'also resend records without a dead letter, even if the group has accepted them')
       .addHelpText(
         'after',
         `
-The attempts are counted anew. The dead letters stay in their topic. A record that the group has accepted is delivered again as well. An
-expired record becomes a dead letter again, unless you change share.expiration.enable or share.record.ttl.ms first.`,
+The attempts are counted anew. The dead letters stay in their topic. If one of the records has no dead letter of this group, none is
+sent. An expired record becomes a dead letter again, unless you change share.expiration.enable or share.record.ttl.ms first.`,
       ),
     async () => (await loadResend()).resendDeadLetters,
   );

@@ -4,12 +4,15 @@ import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure } from '../../exit.ts';
 import { nameOf, parseRecordName } from '../../partition-selection.ts';
+import { deadLetterTopics, readDeadLetters } from './dead-letters.ts';
 
 export async function resendDeadLetters(
   context: CommandContext,
   [groupId, ...origins]: readonly string[],
+  { force = false }: { readonly force?: boolean },
 ): Promise<undefined> {
   const records = recordsOf(origins);
+  if (!force) await requireDeadLetters(context, groupId!, records);
   await withAdmin(context.cluster, async (admin) => {
     // One after the other, so that an error tells which records are left.
     for (const [done, each] of records.entries()) {
@@ -25,6 +28,28 @@ export async function resendDeadLetters(
   const text = `${groupId} gets ${count === 1 ? 'this record' : `these ${count} records`} again\n`;
   await write(context.io.stdout, text);
   return undefined;
+}
+
+/** The broker delivers any finished record again, so a mistyped offset would repeat a job that has succeeded. */
+async function requireDeadLetters(
+  context: CommandContext,
+  groupId: string,
+  records: readonly RecordsToRedeliver[],
+): Promise<void> {
+  const missing = new Set(
+    records.flatMap(({ topic, partition, offsets }) =>
+      offsets.map((offset) => `${topic}:${partition}:${offset}`),
+    ),
+  );
+  const [topic] = await withAdmin(context.cluster, (admin) => deadLetterTopics(admin, [groupId]));
+  if (topic !== undefined) await readDeadLetters(context, groupId, ({ origin }) => missing.delete(origin));
+  if (missing.size === 0) return;
+  const force = 'use --force to resend records without a dead letter, even accepted ones';
+  const lacking = topic === undefined ? 'dead-letter topic' : `dead letter of ${[...missing].join(', ')}`;
+  throw new CommandFailure(`group ${groupId} has no ${lacking}; no record was sent again`, {
+    exitCode: exitCodes.notFound,
+    hint: topic === undefined ? force : `list them with \`tidemark dlq list ${groupId}\`, or ${force}`,
+  });
 }
 
 const UNFINISHED: ReadonlySet<ShareRecordState> = new Set(['available', 'acquired', 'waiting', 'blocked']);
