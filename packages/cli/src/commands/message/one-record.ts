@@ -20,7 +20,8 @@ export interface StoredRecord {
 
 /**
  * Throws a failure with exit code 4 if the record was deleted or does not exist yet. Returns undefined if there is no record at this offset,
- * because of compaction or because it is a transaction marker. With `read_committed`, also if its transaction was aborted.
+ * because of compaction or because it is a transaction marker or the placeholder of a scheduled record. With `read_committed`, also if its
+ * transaction was aborted.
  */
 export async function readRecord(
   context: CommandContext,
@@ -79,7 +80,11 @@ function recordIn(batch: ConsumerBatch<Uint8Array, Uint8Array>, offset: number):
 
 export function noRecordAt({ topic, partition, offset }: RecordName): CommandFailure {
   const name = `${nameOf({ topic, partition })}:${offset}`;
-  return new CommandFailure(`${name} is a transaction marker, or compaction has removed the record`, {
-    exitCode: exitCodes.notFound,
-  });
+  return new CommandFailure(
+    `${name} is a transaction marker or the placeholder of a scheduled record, or compaction has removed the record`,
+    {
+      exitCode: exitCodes.notFound,
+      hint: `a scheduled record gets a new offset when it is delivered; until then, show it with \`tidemark schedule show ${name}\``,
+    },
+  );
 }
