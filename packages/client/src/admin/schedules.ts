@@ -1,5 +1,7 @@
 // Implements `Admin.schedules`: records that are delivered later. The leader of each partition answers.
 import { Buffer } from 'node:buffer';
+import { inspect } from 'node:util';
+import { TidemarkError } from '@tidemark/core';
 import { scheduleService } from '@tidemark/rpc';
 import type { ScheduleChangeOutput, ScheduleContent, ScheduleContentOutput } from '@tidemark/rpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -63,6 +65,8 @@ export interface RecurringRecord extends TopicPartition {
   readonly nextAtMs: number;
 }
 
+const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
+
 export class ScheduleCalls {
   readonly #calls: LeaderCalls;
   readonly #settings: AdminSettings;
@@ -74,9 +78,10 @@ export class ScheduleCalls {
 
   /** Lists the waiting records of a partition in the order of their offsets. */
   async list(
-    { topic, partition }: TopicPartition,
+    place: TopicPartition,
     { fromOffset = 0, maxCount = 0, includeContent = false }: ListScheduledOptions = {},
   ): Promise<readonly ScheduledRecord[]> {
+    const { topic, partition } = withFields(place, ['topic', 'partition']);
     const partitions = [{ topic, partition, fromOffset }];
     const [answer] = await this.#calls.call(
       [{ topic, partition }],
@@ -94,8 +99,9 @@ export class ScheduleCalls {
     }));
   }
 
-  /** Prevents the delivery of a record. A repeated call has the same result. */
-  async cancel({ topic, partition, offset }: ScheduledRecordId): Promise<CancelOutcome> {
+  /** Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result. */
+  async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
+    const { topic, partition, offset } = withFields(id, ID_FIELDS);
     const records = [{ topic, partition, offset }];
     return this.#change<CancelOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.CancelScheduledRecords, { records }, { timeoutMs }),
@@ -103,10 +109,8 @@ export class ScheduleCalls {
   }
 
   /** Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the past means now. */
-  async reschedule(
-    { topic, partition, offset }: ScheduledRecordId,
-    deliverAtMs: number,
-  ): Promise<RescheduleOutcome> {
+  async reschedule(id: ScheduledRecordId, deliverAtMs: number): Promise<RescheduleOutcome> {
+    const { topic, partition, offset } = withFields(id, ID_FIELDS);
     const records = [{ topic, partition, offset, deliverAtMs }];
     return this.#change<RescheduleOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.RescheduleRecords, { records }, { timeoutMs }),
@@ -166,6 +170,13 @@ export class ScheduleCalls {
     const [answer] = await this.#calls.call([partition], request, this.#settings.apiTimeoutMs);
     return (answer as unknown as ScheduleChangeOutput).result as Outcome;
   }
+}
+
+/** JavaScript callers may pass anything, such as the `TOPIC:PARTITION:OFFSET` of the command line. Throws INVALID_REQUEST. */
+function withFields<T extends object>(given: T, fields: readonly (keyof T & string)[]): T {
+  if (fields.every((field) => (given as T | undefined)?.[field] !== undefined)) return given;
+  const text = `the argument is ${inspect(given)}; pass an object with { ${fields.join(', ')} }, such as the receipt of send()`;
+  throw new TidemarkError('INVALID_REQUEST', text);
 }
 
 const contentOf = ({ key, value, headers }: ScheduleContentOutput): ScheduledContent => ({
