@@ -153,6 +153,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   /**
    * Returns records to the group that the application has not received, waits for the handlers of `run` and for acknowledgements, leaves the group and
    * closes the connections. Others then get the records of jobs that are not acknowledged; these attempts count. Idempotent.
+   *
+   * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
    */
   close({ timeoutMs = CLOSE_TIMEOUT_MS }: QueueCloseOptions = {}): Promise<void> {
     this.#closing ??= this.#close(timeoutMs);
