@@ -51,6 +51,23 @@ describe('altering configs', () => {
     }
   });
 
+  it('rejects retry delays and a backoff for the same group, whichever is set first', () => {
+    const cluster = TestCluster.withBrokers(1);
+    const [delays, backoff] = ['share.retry.delays', 'share.retry.backoff.ms'];
+    for (const [first, second] of [
+      [backoff, delays],
+      [delays, backoff],
+    ] as const) {
+      const group: ConfigResource = { type: 'group', name: first };
+      expect(alter(cluster, group, { [first]: '1s' }).ok).to.equal(true);
+      expect(alter(cluster, group, { [second]: '2s' }), second).to.include({
+        ok: false,
+        error: 'INVALID_CONFIG',
+      });
+      expect(alter(cluster, group, { [first]: undefined, [second]: '2s' }).ok).to.equal(true);
+    }
+  });
+
   it('keeps internal topics compacted', () => {
     const cluster = TestCluster.withBrokers(1);
     const name = '__transaction_state';

@@ -100,9 +100,15 @@ export function shareRetryRule(config: ShareRetryConfig): readonly ConfigProblem
     const ignored = (
       ['share.retry.backoff.ms', 'share.retry.backoff.multiplier', 'share.retry.backoff.max.ms'] as const
     ).filter((name) => config.isSet(name));
-    return ignored.map((name) =>
+    // Both are reported, because the request may have changed either of them.
+    return ignored.flatMap((name) => [
       config.problem(name, 'has no effect with share.retry.delays', 'Remove one of the two settings.'),
-    );
+      config.problem(
+        'share.retry.delays',
+        `cannot be combined with ${name}`,
+        'Remove one of the two settings.',
+      ),
+    ]);
   }
   if (firstMs <= maxMs) return [];
   const remedy = 'Lower it, or raise share.retry.backoff.max.ms.';

@@ -38,6 +38,11 @@ describe('group configs', () => {
       ['share.retry.backoff.ms', '5'],
     ]);
     const names = checkGroupOverrides(overrides).map(({ name }) => name);
-    expect(names).to.deep.equal(['share.retry.backoff.ms', 'share.filter.selector', 'share.filter.tags']);
+    expect(names).to.deep.equal([
+      'share.retry.backoff.ms',
+      'share.retry.delays',
+      'share.filter.selector',
+      'share.filter.tags',
+    ]);
   });
 });
