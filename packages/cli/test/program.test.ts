@@ -122,6 +122,7 @@ describe('command line', () => {
       [['consume', 'x', '-q', 'g', '-g', 'g'], '-g and -q exclude each other'],
       [['consume', 'x', '--ack', 'reject'], '--ack without a share group'],
       [['consume', 'x', '-q', 'g', '--from', 'end'], 'the group decides where it starts'],
+      [['consume', 'x', '-q', 'g', '--from', 'start'], 'the group decides where it starts'],
       [['group', 'seek', 'g'], 'no position is given'],
       [['group', 'seek', 'g', '--to', 'start', '--to-group', 'h'], 'exclude each other'],
       [['group', 'seek', 'g', '--to', 'middle'], '"middle" is not a position'],

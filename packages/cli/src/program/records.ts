@@ -38,7 +38,10 @@ export function declareRecords(host: Host, program: Command): void {
         'with -g: how often to commit the offsets of printed records',
         durationArgument('--commit-interval'),
       )
-      .option('--from <position>', 'start, end, 47, +2, -3, @2026-01-01T00:00:00Z, @UNIX-MS or @-1h', 'start')
+      .option(
+        '--from <position>',
+        'start, end, 47, +2, -3, @2026-01-01T00:00:00Z, @UNIX-MS or @-1h (default: start)',
+      )
       .addOption(new Option('--from-beginning').hideHelp())
       .option('--to <position>', 'stop before this position; the same forms as --from')
       .option(

@@ -42,7 +42,7 @@ export async function consumeInGroup(
     );
   }
   const filter = filterOf(options);
-  const reset = resetOf(options.from);
+  const reset = resetOf(options.from ?? 'start');
   const { stderr } = context.io;
   for (const topic of topics) await requireTopic(context.cluster, topic);
   const ends = options.exitAtEnd === true ? await endOffsets(context, topics) : undefined;

@@ -69,7 +69,7 @@ function checkOptions(options: ConsumeOptions): void {
         : 'use -n to stop after a number of records',
     );
   }
-  if (options.from === 'start') return;
+  if (options.from === undefined) return;
   throw usageFailure(
     `--from ${options.from} with -q: the group decides where it starts`,
     'set it with `tidemark group alter GROUP --set share.auto.offset.reset=...` before its first use',

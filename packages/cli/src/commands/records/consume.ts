@@ -10,7 +10,10 @@ import { choosePartitions, resolveSpans, type RangeOptions, type Span } from './
 import { styleOf } from './record-output.ts';
 import { filterOf, Printer, type ByteConsumer, type ConsumeOptions } from './record-printer.ts';
 
-function rangeOf(context: CommandContext, { from, to, exitAtEnd = false }: ConsumeOptions): RangeOptions {
+function rangeOf(
+  context: CommandContext,
+  { from = 'start', to, exitAtEnd = false }: ConsumeOptions,
+): RangeOptions {
   return {
     from: readPosition(context, from),
     to: to === undefined ? undefined : readPosition(context, to),

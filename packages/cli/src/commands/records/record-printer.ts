@@ -11,7 +11,8 @@ import { RecordOutput, type Style } from './record-output.ts';
 import type { Span } from './record-range.ts';
 
 export interface ConsumeOptions {
-  readonly from: string;
+  /** Default: `start`. Absent if it is not given, because -q rejects every value. */
+  readonly from?: string;
   /** The option of Kafka's console consumer, which only leads to a hint. */
   readonly fromBeginning?: boolean;
   readonly num?: number;
