@@ -129,7 +129,7 @@ describe('a group with the new protocol whose topic is deleted', () => {
     story.beat('a', 0);
     const place = { topic: 'orders', partition: 0 as PartitionIndex };
     story.ask({
-      ...{ type: 'commitOffsets', memberId: 'a', instanceId: undefined, generation: 1 },
+      ...{ type: 'commitOffsets', memberId: 'a', instanceId: undefined, generation: 2 },
       offsets: [{ ...place, topicId: first, offset: 10, leaderEpoch: -1, metadata: '' }],
     });
     const { shard } = story.coordinator;

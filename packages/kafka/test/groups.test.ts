@@ -306,25 +306,25 @@ describe('consumer groups over the Kafka protocol', () => {
     it('moves partitions to a new member without waiting for a heartbeat interval', async () => {
       const [one, two] = [await connect(), await connect()];
       const [a, b] = [{ memberId: 'a' }, { memberId: 'b' }];
-      expect(has(await beat(one, 'new', 0, a))).to.deep.equal({ epoch: 1, partitions: [0, 1, 2, 3] });
-      const waiting = beat(one, 'new', 1, { ...a, ...owning(0, 1, 2, 3) });
+      expect(has(await beat(one, 'new', 0, a))).to.deep.equal({ epoch: 2, partitions: [0, 1, 2, 3] });
+      const waiting = beat(one, 'new', 2, { ...a, ...owning(0, 1, 2, 3) });
       const joining = beat(two, 'new', 0, b);
-      expect(has(await waiting)).to.deep.equal({ epoch: 1, partitions: [0, 1] });
-      expect(has(await beat(one, 'new', 1, { ...a, ...owning(0, 1) }))).to.deep.equal({
-        epoch: 2,
+      expect(has(await waiting)).to.deep.equal({ epoch: 2, partitions: [0, 1] });
+      expect(has(await beat(one, 'new', 2, { ...a, ...owning(0, 1) }))).to.deep.equal({
+        epoch: 3,
         partitions: [0, 1],
       });
-      expect(has(await joining)).to.deep.equal({ epoch: 2, partitions: [2, 3] });
+      expect(has(await joining)).to.deep.equal({ epoch: 3, partitions: [2, 3] });
 
       const { groups } = await one.ask(messages.consumerGroupDescribe, 1, { groupIds: ['new'] });
-      expect(groups[0]).to.deep.include({ groupState: 'Stable', groupEpoch: 2, assignorName: 'uniform' });
+      expect(groups[0]).to.deep.include({ groupState: 'Stable', groupEpoch: 3, assignorName: 'uniform' });
       const members = groups[0]!.members.map(({ memberId, memberEpoch, assignment, targetAssignment }) => {
         expect(assignment).to.deep.equal(targetAssignment);
         return [memberId, memberEpoch, assignment.topicPartitions[0]!.partitions];
       });
       expect(members).to.have.deep.members([
-        ['a', 2, [0, 1]],
-        ['b', 2, [2, 3]],
+        ['a', 3, [0, 1]],
+        ['b', 3, [2, 3]],
       ]);
       const classic = await one.ask(messages.describeGroups, 6, { groups: ['new'] });
       expect(classic.groups[0]!.errorCode).to.equal(GROUP_ID_NOT_FOUND.code);
@@ -340,7 +340,7 @@ describe('consumer groups over the Kafka protocol', () => {
       const client = await connect();
       const a = { memberId: 'a' };
       await beat(client, 'busy', 0, a);
-      const waiting = beat(client, 'busy', 1, { ...a, ...owning(0, 1, 2, 3) });
+      const waiting = beat(client, 'busy', 2, { ...a, ...owning(0, 1, 2, 3) });
       const commit = async (epoch: number) => {
         const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
         const { topics } = await client.ask(messages.offsetCommit, 10, {
@@ -349,9 +349,9 @@ describe('consumer groups over the Kafka protocol', () => {
         });
         return topics[0]!.partitions[0]!.errorCode;
       };
-      expect(await commit(1)).to.equal(0);
-      expect(await waiting).to.include({ memberEpoch: 1, assignment: null });
-      expect(await commit(2)).to.equal(errorTable.STALE_MEMBER_EPOCH.code);
+      expect(await commit(2)).to.equal(0);
+      expect(await waiting).to.include({ memberEpoch: 2, assignment: null });
+      expect(await commit(3)).to.equal(errorTable.STALE_MEMBER_EPOCH.code);
       const fetch = async (memberEpoch: number) => {
         const topics = [{ name: '', topicId, partitionIndexes: [0] }];
         const { groups } = await client.ask(messages.offsetFetch, 10, {
@@ -359,7 +359,7 @@ describe('consumer groups over the Kafka protocol', () => {
         });
         return groups[0]!.errorCode;
       };
-      expect([await fetch(1), await fetch(2)]).to.deep.equal([0, errorTable.STALE_MEMBER_EPOCH.code]);
+      expect([await fetch(2), await fetch(3)]).to.deep.equal([0, errorTable.STALE_MEMBER_EPOCH.code]);
     });
   });
 

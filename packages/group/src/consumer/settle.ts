@@ -43,7 +43,8 @@ export function renewEpoch(
   const generation = state.epoch as Generation;
   const entry = { timestampMs: time.timestampMs, generation, cause: cause ?? TOPICS_CHANGED };
   live.history.add(entry, settings.maxRememberedRebalances);
-  const value = { epoch: state.epoch + 1, topicsHash };
+  // As in Kafka 4.3, the first member of a consumer group gets epoch 2.
+  const value = { epoch: Math.max(state.epoch, state.isShare ? 0 : 1) + 1, topicsHash };
   live.write({ type: 'consumerGroup', groupId: state.groupId, value }, context);
 }
 

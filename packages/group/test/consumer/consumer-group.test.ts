@@ -12,36 +12,36 @@ const ALL = 'orders-0 orders-1 orders-2 orders-3';
 describe('a group with the new protocol', () => {
   it('gives the only member all partitions in the first response', () => {
     const story = new ConsumerStory(orders);
-    expect(story.told(story.beat('a', 0))).to.equal(`1: ${ALL}`);
+    expect(story.told(story.beat('a', 0))).to.equal(`2: ${ALL}`);
     expect(story.state).to.equal('Stable');
   });
 
   it('moves partitions to a new member as soon as the old one has given them up', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0);
-    const waiting = story.beat('a', 1, { owned: ALL.split(' ') });
+    const waiting = story.beat('a', 2, { owned: ALL.split(' ') });
     expect(story.told(waiting)).to.equal('waiting');
     const joining = story.beat('b', 0);
-    expect(story.told(waiting)).to.equal('1: orders-0 orders-1');
+    expect(story.told(waiting)).to.equal('2: orders-0 orders-1');
     expect(story.told(joining)).to.equal('waiting');
     // Still closing the other partitions.
-    expect(story.told(story.beat('a', 1))).to.equal('1: unchanged');
-    expect(story.told(story.beat('a', 1, { owned: ['orders-0', 'orders-1'] }))).to.equal(
-      '2: orders-0 orders-1',
+    expect(story.told(story.beat('a', 2))).to.equal('2: unchanged');
+    expect(story.told(story.beat('a', 2, { owned: ['orders-0', 'orders-1'] }))).to.equal(
+      '3: orders-0 orders-1',
     );
-    expect(story.told(joining)).to.equal('2: orders-2 orders-3');
+    expect(story.told(joining)).to.equal('3: orders-2 orders-3');
     expect(story.state).to.equal('Stable');
   });
 
   it('waits for a member that may have taken its partitions since its last report', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0, { owned: [] });
-    const waiting = story.beat('a', 1);
+    const waiting = story.beat('a', 2);
     const joining = story.beat('b', 0);
-    expect(story.told(waiting)).to.equal('1: orders-0 orders-1');
+    expect(story.told(waiting)).to.equal('2: orders-0 orders-1');
     expect(story.told(joining)).to.equal('waiting');
-    story.beat('a', 1, { owned: [] });
-    expect(story.told(joining)).to.equal('2: orders-2 orders-3');
+    story.beat('a', 2, { owned: [] });
+    expect(story.told(joining)).to.equal('3: orders-2 orders-3');
   });
 
   it('answers a new member after the heartbeat interval if others still own its partitions', () => {
@@ -51,24 +51,24 @@ describe('a group with the new protocol', () => {
     story.advance(4_999);
     expect(story.told(joining)).to.equal('waiting');
     story.advance(1);
-    expect(story.told(joining)).to.equal('2: ');
+    expect(story.told(joining)).to.equal('3: ');
   });
 
   it('answers at once if the client does not want to wait', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0);
-    expect(story.told(story.beat('a', 1, { maxWaitMs: 0 }))).to.equal('1: unchanged');
-    expect(story.told(story.beat('b', 0, { maxWaitMs: 0 }))).to.equal('2: ');
+    expect(story.told(story.beat('a', 2, { maxWaitMs: 0 }))).to.equal('2: unchanged');
+    expect(story.told(story.beat('b', 0, { maxWaitMs: 0 }))).to.equal('3: ');
   });
 
   it('removes a member that does not give up its partitions in time', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0, { rebalanceTimeoutMs: 3_000 });
-    story.beat('a', 1, { owned: ALL.split(' ') });
+    story.beat('a', 2, { owned: ALL.split(' ') });
     const joining = story.beat('b', 0);
     story.advance(3_000);
-    expect(story.told(joining)).to.equal(`3: ${ALL}`);
-    expect(story.told(story.beat('a', 1))).to.equal('UNKNOWN_MEMBER_ID');
+    expect(story.told(joining)).to.equal(`4: ${ALL}`);
+    expect(story.told(story.beat('a', 2))).to.equal('UNKNOWN_MEMBER_ID');
   });
 
   it('removes a silent member when its session ends, and one that leaves at once', () => {
@@ -86,10 +86,10 @@ describe('a group with the new protocol', () => {
   it('remembers why it has new epochs', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0, { rebalanceTimeoutMs: 3_000 });
-    story.beat('a', 1, { owned: ALL.split(' ') });
+    story.beat('a', 2, { owned: ALL.split(' ') });
     story.beat('b', 0);
     story.advance(3_000);
-    story.beat('b', 3, { topics: ['orders', 'bills'] });
+    story.beat('b', 4, { topics: ['orders', 'bills'] });
     story.setTopics({ orders: { partitions: 5 } }, ['orders']);
     story.beat('b', -1);
     const described = story.coordinator.shard.describe(groupId);
@@ -99,32 +99,32 @@ describe('a group with the new protocol', () => {
     });
     expect(told).to.deep.equal([
       '0 memberJoined a',
-      '1 memberJoined b',
-      '2 revocationTimedOut a',
-      '3 subscriptionChanged b',
-      '4 topicsChanged',
-      '5 memberLeft b',
+      '2 memberJoined b',
+      '3 revocationTimedOut a',
+      '4 subscriptionChanged b',
+      '5 topicsChanged',
+      '6 memberLeft b',
     ]);
   });
 
   it('fences members with a wrong epoch, but not one that missed a response', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0);
-    expect(story.told(story.beat('a', 2))).to.equal('FENCED_MEMBER_EPOCH');
-    expect(story.told(story.beat('x', 1))).to.equal('UNKNOWN_MEMBER_ID');
+    expect(story.told(story.beat('a', 3))).to.equal('FENCED_MEMBER_EPOCH');
+    expect(story.told(story.beat('x', 2))).to.equal('UNKNOWN_MEMBER_ID');
     story.beat('b', 0, { maxWaitMs: 0 });
-    story.beat('a', 1, { owned: ALL.split(' ') });
-    story.beat('a', 1, { owned: ['orders-0', 'orders-1'] });
+    story.beat('a', 2, { owned: ALL.split(' ') });
+    story.beat('a', 2, { owned: ['orders-0', 'orders-1'] });
     const kept = { owned: ['orders-0', 'orders-1'] };
-    expect(story.told(story.beat('a', 1, kept))).to.equal('2: orders-0 orders-1');
-    expect(story.told(story.beat('a', 1, { owned: ALL.split(' ') }))).to.equal('FENCED_MEMBER_EPOCH');
+    expect(story.told(story.beat('a', 2, kept))).to.equal('3: orders-0 orders-1');
+    expect(story.told(story.beat('a', 2, { owned: ALL.split(' ') }))).to.equal('FENCED_MEMBER_EPOCH');
   });
 
   it('rejects unknown groups, assignors and patterns, and members beyond the limit', () => {
     const consumer = { sessionTimeoutMs: 1_000, heartbeatIntervalMs: 100, maxSize: 1 };
     const settings = { consumer: { ...consumer, migrationPolicy: 'disabled' as const } };
     const story = new ConsumerStory(orders, settings);
-    expect(story.told(story.beat('a', 1))).to.equal('GROUP_ID_NOT_FOUND');
+    expect(story.told(story.beat('a', 2))).to.equal('GROUP_ID_NOT_FOUND');
     expect(story.told(story.beat('a', 0, { assignor: 'fair' }))).to.equal('UNSUPPORTED_ASSIGNOR');
     expect(story.told(story.beat('a', 0, { pattern: '(' }))).to.equal('INVALID_REGULAR_EXPRESSION');
     expect(story.state).to.equal('GROUP_ID_NOT_FOUND');
@@ -140,7 +140,7 @@ describe('a group with the new protocol', () => {
     const again = story.beat('a', 0);
     expect([story.told(joining), story.told(again)]).to.deep.equal(['waiting', 'waiting']);
     coordinator.commit(coordinator.log.length, 0);
-    expect(story.told(again)).to.equal(`1: ${ALL}`);
+    expect(story.told(again)).to.equal(`2: ${ALL}`);
   });
 
   it('forgets a join that could not be written', () => {
@@ -148,12 +148,12 @@ describe('a group with the new protocol', () => {
     story.coordinator.nextFailure = 'NOT_ENOUGH_REPLICAS';
     expect(story.told(story.beat('a', 0))).to.equal('COORDINATOR_NOT_AVAILABLE');
     expect(story.state).to.equal('GROUP_ID_NOT_FOUND');
-    expect(story.told(story.beat('a', 0))).to.equal(`1: ${ALL}`);
+    expect(story.told(story.beat('a', 0))).to.equal(`2: ${ALL}`);
     story.coordinator.commitsAtOnce = false;
     const joining = story.beat('b', 0, { maxWaitMs: 0 });
     story.coordinator.failHeld('NOT_ENOUGH_REPLICAS', 0);
     expect(story.told(joining)).to.equal('COORDINATOR_NOT_AVAILABLE');
-    expect(story.told(story.beat('b', 1))).to.equal('UNKNOWN_MEMBER_ID');
+    expect(story.told(story.beat('b', 2))).to.equal('UNKNOWN_MEMBER_ID');
     expect(story.state).to.equal('Stable');
   });
 });
@@ -164,17 +164,17 @@ describe('static members of a group with the new protocol', () => {
     story.beat('a', 0, { instance: 'one' });
     expect(story.told(story.beat('b', 0, { instance: 'one' }))).to.equal('UNRELEASED_INSTANCE_ID');
     expect(story.told(story.beat('a', -2, { instance: 'one' }))).to.equal('-2: unchanged');
-    expect(story.told(story.beat('b', 0, { instance: 'one' }))).to.equal(`1: ${ALL}`);
-    expect(story.told(story.beat('a', 1, { instance: 'one' }))).to.equal('FENCED_INSTANCE_ID');
+    expect(story.told(story.beat('b', 0, { instance: 'one' }))).to.equal(`2: ${ALL}`);
+    expect(story.told(story.beat('a', 2, { instance: 'one' }))).to.equal('FENCED_INSTANCE_ID');
   });
 
   it('are replaced after a crash if the client wants that', () => {
     const story = new ConsumerStory(orders);
     story.beat('a', 0, { instance: 'one' });
-    const waiting = story.beat('a', 1, { instance: 'one', owned: ALL.split(' ') });
-    expect(story.told(story.beat('b', 0, { instance: 'one', takesOver: true }))).to.equal(`1: ${ALL}`);
+    const waiting = story.beat('a', 2, { instance: 'one', owned: ALL.split(' ') });
+    expect(story.told(story.beat('b', 0, { instance: 'one', takesOver: true }))).to.equal(`2: ${ALL}`);
     expect(story.told(waiting)).to.equal('FENCED_INSTANCE_ID');
-    expect(story.told(story.beat('a', 1, { instance: 'one' }))).to.equal('FENCED_INSTANCE_ID');
+    expect(story.told(story.beat('a', 2, { instance: 'one' }))).to.equal('FENCED_INSTANCE_ID');
   });
 
   it('lose their partitions if they do not come back', () => {
@@ -183,11 +183,11 @@ describe('static members of a group with the new protocol', () => {
     story.beat('a', -2, { instance: 'one' });
     const other = story.beat('b', 0);
     story.advance(5_000);
-    expect(story.told(other)).to.equal('2: ');
+    expect(story.told(other)).to.equal('3: ');
     story.advance(35_000);
-    const waiting = story.beat('b', 2, { owned: [] });
+    const waiting = story.beat('b', 3, { owned: [] });
     story.advance(5_000);
-    expect(story.told(waiting)).to.equal(`3: ${ALL}`);
+    expect(story.told(waiting)).to.equal(`4: ${ALL}`);
   });
 });
 
@@ -196,11 +196,11 @@ describe('topics of a group with the new protocol', () => {
     const story = new ConsumerStory({});
     const mayDescribe = (topic: string): boolean => topic !== 'orders.secret';
     const fields = { topics: [], pattern: 'orders.*', mayDescribe };
-    expect(story.told(story.beat('a', 0, fields))).to.equal('1: ');
-    const waiting = story.beat('a', 1, { owned: [], mayDescribe });
+    expect(story.told(story.beat('a', 0, fields))).to.equal('2: ');
+    const waiting = story.beat('a', 2, { owned: [], mayDescribe });
     const created = { orders: { partitions: 1 }, 'orders.secret': { partitions: 1 }, my: { partitions: 1 } };
     story.setTopics(created, ['orders', 'orders.secret', 'my']);
-    expect(story.told(waiting)).to.equal('2: orders-0');
+    expect(story.told(waiting)).to.equal('3: orders-0');
   });
 
   it('are read from the beginning if they were created after the subscription, also for the next coordinator', () => {
@@ -230,7 +230,7 @@ describe('topics of a group with the new protocol', () => {
   it('are not read from the beginning if a member subscribes to them later', () => {
     const story = new ConsumerStory({ old: { partitions: 1 }, older: { partitions: 1 } });
     story.beat('a', 0, { topics: ['old'] });
-    story.beat('a', 1, { topics: ['old', 'older'], owned: ['old-0'] });
+    story.beat('a', 2, { topics: ['old', 'older'], owned: ['old-0'] });
     story.setTopics({ old: { partitions: 1 }, older: { partitions: 1 }, other: { partitions: 1 } }, [
       'other',
     ]);
@@ -240,23 +240,23 @@ describe('topics of a group with the new protocol', () => {
   it('are assigned later if the change cannot be written at once', () => {
     const story = new ConsumerStory({ orders: { partitions: 1 } });
     story.beat('a', 0);
-    const waiting = story.beat('a', 1, { owned: ['orders-0'] });
+    const waiting = story.beat('a', 2, { owned: ['orders-0'] });
     story.coordinator.nextFailure = 'NOT_ENOUGH_REPLICAS';
     story.setTopics({ orders: { partitions: 2 } }, ['orders']);
     expect(story.told(waiting)).to.equal('COORDINATOR_NOT_AVAILABLE');
     story.advance(1);
-    expect(story.told(story.beat('a', 1))).to.equal('2: orders-0 orders-1');
+    expect(story.told(story.beat('a', 2))).to.equal('3: orders-0 orders-1');
   });
 
   it('have new partitions after they were deleted and created again', () => {
     const story = new ConsumerStory({ orders: { partitions: 1 } });
     story.beat('a', 0);
-    const waiting = story.beat('a', 1, { owned: ['orders-0'] });
+    const waiting = story.beat('a', 2, { owned: ['orders-0'] });
     story.setTopics({ orders: { partitions: 2, incarnation: 1 } }, ['orders']);
     // The old partition is given up first.
-    expect(story.told(waiting)).to.equal('1: ');
-    const answer = story.answer(story.beat('a', 1, { owned: [] }));
-    expect(answer).to.deep.include({ ok: true, memberEpoch: 2 });
+    expect(story.told(waiting)).to.equal('2: ');
+    const answer = story.answer(story.beat('a', 2, { owned: [] }));
+    expect(answer).to.deep.include({ ok: true, memberEpoch: 3 });
     expect((answer as { assignment: ReadonlySet<string> }).assignment.size).to.equal(2);
   });
 });

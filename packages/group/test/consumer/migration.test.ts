@@ -130,12 +130,12 @@ describe('a group that changes its protocol', () => {
   it('lets a classic member into a group with the new protocol, also after a change of the coordinator', () => {
     const story = new ConsumerStory(orders, settings);
     story.beat('new', 0);
-    const waiting = story.beat('new', 1, { owned: ['orders-0', 'orders-1', 'orders-2', 'orders-3'] });
+    const waiting = story.beat('new', 2, { owned: ['orders-0', 'orders-1', 'orders-2', 'orders-3'] });
     const old = new ClassicMember(story, 'old');
     const joining = old.join();
     expect(old.sync(joining)).to.equal('waiting');
-    expect(story.told(waiting)).to.equal('1: orders-0 orders-1');
-    story.beat('new', 1, { owned: ['orders-0', 'orders-1'] });
+    expect(story.told(waiting)).to.equal('2: orders-0 orders-1');
+    story.beat('new', 2, { owned: ['orders-0', 'orders-1'] });
     expect(old.sync(joining)).to.deep.equal([2, 3]);
     story.failOver();
     expect([old.heartbeat(), typeOf(story)]).to.deep.equal(['ok', 'consumer Stable']);
