@@ -408,8 +408,8 @@ export class GroupShard implements Shard<GroupTypes> {
   /** Returns the error for a member with an outdated epoch (KIP-848), or undefined. Members with the classic protocol have no epoch. */
   checkEpoch(groupId: GroupId, memberId: MemberId, memberEpoch: number): Failure | undefined {
     const live = this.#consumers.find(groupId);
-    if (live === undefined) return memberEpoch < 0 ? undefined : failure('UNKNOWN_MEMBER_ID');
-    return checkConsumerFetch(live, memberId, memberEpoch);
+    // franz-go also sends the member ID and the generation of a classic group, which Kafka ignores.
+    return live && checkConsumerFetch(live, memberId, memberEpoch);
   }
 
   /** Returns undefined if the member is in this share group. Reads the latest state, so that a new member can fetch at once. */

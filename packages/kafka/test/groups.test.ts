@@ -363,6 +363,21 @@ describe('consumer groups over the Kafka protocol', () => {
     });
   });
 
+  it('ignores the member and its generation if offsets of a classic or an unknown group are fetched', async () => {
+    await (await member(9, 'classic-reader')).join();
+    const client = await connect();
+    for (const groupId of ['classic-reader', 'never-used']) {
+      let errorCode: number;
+      do {
+        const { groups } = await client.ask(messages.offsetFetch, 9, {
+          groups: [{ groupId, memberId: 'a', memberEpoch: 1, topics: null }],
+        });
+        ({ errorCode } = groups[0]!);
+      } while (isLoading(errorCode));
+      expect(errorCode, groupId).to.equal(0);
+    }
+  });
+
   it('reports a topic ID that does not exist for its partitions only', async () => {
     const client = await connect();
     const unknown = Buffer.alloc(16, 3).toString('base64url');
