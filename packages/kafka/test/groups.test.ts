@@ -310,6 +310,13 @@ describe('consumer groups over the Kafka protocol', () => {
       const waiting = beat(one, 'new', 2, { ...a, ...owning(0, 1, 2, 3) });
       const joining = beat(two, 'new', 0, b);
       expect(has(await waiting)).to.deep.equal({ epoch: 2, partitions: [0, 1] });
+      const asked = { groupIds: ['new'], includeAuthorizedOperations: true };
+      const [revoking] = (await one.ask(messages.consumerGroupDescribe, 1, asked)).groups;
+      expect(revoking).to.containSubset({
+        authorizedOperations: 3_400,
+        members: [{ ...a, subscribedTopicRegex: '' }],
+      });
+      expect(revoking!.members[0]!.assignment.topicPartitions[0]!.partitions).to.deep.equal([0, 1, 2, 3]);
       expect(has(await beat(one, 'new', 2, { ...a, ...owning(0, 1) }))).to.deep.equal({
         epoch: 3,
         partitions: [0, 1],

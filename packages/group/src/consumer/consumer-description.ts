@@ -44,9 +44,10 @@ export function describeConsumerGroup(
 
 function describeMember(group: ConsumerGroup, memberId: MemberId, topics: TopicDirectory): DescribedMember {
   const member = group.members.get(memberId)!;
-  const { epoch, assigned } = group.current(memberId);
+  const { epoch, assigned, revoking } = group.current(memberId);
   const { instanceId, clientId, clientHost, rack, pattern } = member;
-  const owned = placesOf(assigned.keys(), topics);
+  // A member has its partitions until it has given them up.
+  const owned = placesOf([...assigned.keys(), ...revoking.keys()], topics);
   const subscription = { topics: [...group.topicsOf(member)].sort(), userData: undefined, rack };
   return {
     ...{ memberId, instanceId, clientId, clientHost },

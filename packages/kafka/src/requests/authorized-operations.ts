@@ -9,7 +9,7 @@ export const NOT_ASKED = -2147483648;
 /** The operations that apply to each type of resource, as in Kafka's AclEntry. */
 const OPERATIONS = {
   topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
-  group: ['read', 'delete', 'describe'],
+  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
   cluster: [
     'create',
     'alter',

@@ -35,7 +35,7 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', ...member
     instanceId: member.groupInstanceId || null,
     rackId: rackId || null,
     subscribedTopicNames: subscribedTopics ?? [],
-    subscribedTopicRegex: subscribedPattern || null,
+    subscribedTopicRegex: subscribedPattern ?? '',
     assignment: assignmentAnswer(member.consumer?.assigned),
     targetAssignment: assignmentAnswer(member.consumer?.target),
     memberType: classic === true ? CLASSIC_MEMBER : CONSUMER_MEMBER,
