@@ -412,6 +412,12 @@ export class GroupShard implements Shard<GroupTypes> {
     return live && checkConsumerFetch(live, memberId, memberEpoch);
   }
 
+  /** Whether this is a member that uses the new protocol (KIP-848). */
+  hasEpoch(groupId: GroupId, memberId: MemberId): boolean {
+    const member = this.#consumers.find(groupId)?.state.members.get(memberId);
+    return member !== undefined && member.classic === undefined;
+  }
+
   /** Returns undefined if the member is in this share group. Reads the latest state, so that a new member can fetch at once. */
   checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
     const refused = this.#notServing();

@@ -40,7 +40,7 @@ async function answered(key: number, version: number, run: () => Promise<object>
   // FindCoordinator only finds those of groups.
   const request = { ...(read as object), keyType: 0 };
   const caller = { principal: '', host: '', clientId: '' };
-  const context = { groups: { newMemberId: () => 'm' } };
+  const context = { groups: { newMemberId: () => 'm', hasEpoch: () => false } };
   const call = { version, run, caller, context, software: { name: '' } } as unknown as KafkaCall;
   const response = await handler
     .handle(call, request)

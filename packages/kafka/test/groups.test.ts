@@ -343,6 +343,31 @@ describe('consumer groups over the Kafka protocol', () => {
       ]);
     });
 
+    it('rejects empty IDs, and commits of versions that do not know member epochs', async () => {
+      const client = await connect();
+      expect(await beat(client, '', 0, { memberId: 'a' })).to.include({ errorCode: INVALID_REQUEST.code });
+      expect(await beat(client, 'strict', 0, { memberId: '' })).to.include({
+        errorCode: INVALID_REQUEST.code,
+      });
+      const { memberEpoch } = await beat(client, 'strict', 0, { memberId: 'a' });
+      const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
+      const { topics } = await client.ask(messages.offsetCommit, 8, {
+        ...{ groupId: 'strict', memberId: 'a', generationIdOrMemberEpoch: memberEpoch },
+        topics: [{ name: 'orders', topicId, partitions: [{ ...partition, committedMetadata: null }] }],
+      });
+      expect(topics[0]!.partitions[0]!.errorCode).to.equal(errorTable.UNSUPPORTED_VERSION.code);
+    });
+
+    it('assigns internal topics only to patterns that ask for them', async () => {
+      const client = await connect();
+      const topicCount = async (groupId: string, subscribedTopicRegex: string) => {
+        const fields = { memberId: 'a', subscribedTopicNames: [], subscribedTopicRegex };
+        return (await beat(client, groupId, 0, fields)).assignment?.topicPartitions.length;
+      };
+      expect(await topicCount('wildcard', 'orders|.*offsets')).to.equal(1);
+      expect(await topicCount('internal', 'orders|__consumer_.*')).to.equal(2);
+    });
+
     it('answers a waiting heartbeat when the client sends another request, and checks the epochs of offsets', async () => {
       const client = await connect();
       const a = { memberId: 'a' };

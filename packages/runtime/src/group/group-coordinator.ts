@@ -162,6 +162,12 @@ export class GroupCoordinator {
     return isFailure(found) ? found : found.checkEpoch(groupId, memberId, memberEpoch);
   }
 
+  /** Whether this broker knows the member as one that uses the new protocol (KIP-848). */
+  hasEpoch(groupId: string, memberId: string): boolean {
+    const found = this.#coordinator.find(groupId);
+    return !isFailure(found) && found.hasEpoch(groupId as GroupId, memberId as MemberId);
+  }
+
   /** Returns undefined if the member is in this share group. Only members may fetch. */
   checkShareMember(groupId: string, memberId: string): Failure | undefined {
     const found = this.#coordinator.find(groupId);

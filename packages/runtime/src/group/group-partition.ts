@@ -113,6 +113,10 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     return this.#refusal(groupId) ?? this.#shard.checkEpoch(groupId, memberId, memberEpoch);
   }
 
+  hasEpoch(groupId: GroupId, memberId: MemberId): boolean {
+    return this.#shard.hasEpoch(groupId, memberId);
+  }
+
   /** Returns undefined if the member is in this share group. */
   checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
     return this.#refusal(groupId) ?? this.#shard.checkShareMember(groupId, memberId);

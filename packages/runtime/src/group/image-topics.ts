@@ -30,7 +30,9 @@ export function topicsOfImage(image: MetadataImage): TopicDirectory {
 function matchingTopics(image: MetadataImage, pattern: string): readonly string[] | Failure {
   const compiled = compile(pattern);
   if (!(compiled instanceof RE2JS)) return compiled;
-  const names = [...image.topics()].map(({ name }) => name).filter((name) => !isInternalTopic(name));
+  // In Kafka, `.*` also matches internal topics, which applications rarely want.
+  const isWanted = (name: string): boolean => !isInternalTopic(name) || pattern.includes('__');
+  const names = [...image.topics()].map(({ name }) => name).filter(isWanted);
   const length = names.reduce((sum, name) => sum + name.length, 0);
   if (compiled.programSize() * length > MAX_MATCHING_COST) {
     return invalid(pattern, `is too complex for ${names.length} topics`);

@@ -4,16 +4,19 @@
 // once.
 
 import { requests } from '@tidemark/api';
+import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { consumerGroupHeartbeat } from '../../messages/consumer-group-heartbeat.ts';
 import { serve } from '../../server/handler.ts';
 import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 
 export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
-  async handle({ run, caller, context, software }, request) {
+  async handle({ run, caller, context, software, version }, request) {
     const { groupId, memberEpoch, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request;
+    if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
     // Before version 1, the coordinator creates the ID of a new member.
-    const memberId = request.memberId || context.groups.newMemberId(caller.clientId);
+    const memberId =
+      version > 0 ? request.memberId : request.memberId || context.groups.newMemberId(caller.clientId);
     const owned = topicPartitions?.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topic: '', topicId, partition })),
     );

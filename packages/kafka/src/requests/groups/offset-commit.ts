@@ -1,7 +1,7 @@
 // OffsetCommit. Topics are identified by ID from version 10 on, before by name. `retentionTimeMs` is ignored, as in Kafka since KIP-211.
 
 import { requests } from '@tidemark/api';
-import { errorTable } from '@tidemark/core';
+import { errorTable, TidemarkError } from '@tidemark/core';
 import { errorDetail, type CommitOffsetsResponse } from '@tidemark/messages';
 import { offsetCommit } from '../../messages/offset-commit.ts';
 import { serve } from '../../server/handler.ts';
@@ -14,7 +14,18 @@ function errorIn({ error = null }: CommitOffsetsResponse, version: number) {
 }
 
 export const offsetCommitHandler = serve(offsetCommit, {
-  async handle({ run, version }, { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, topics }) {
+  async handle(
+    { run, version, context, caller },
+    { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, topics },
+  ) {
+    // These versions cannot report STALE_MEMBER_EPOCH.
+    const isTooOld = version < 9 && context.groups.hasEpoch(groupId, memberId);
+    if (isTooOld && context.authorizer.allows(caller, 'read', 'group', groupId)) {
+      throw new TidemarkError(
+        'UNSUPPORTED_VERSION',
+        `members with the new group protocol need OffsetCommit 9, not ${version}`,
+      );
+    }
     const response = await run(requests.commitOffsets, {
       groupId,
       generationId: generationIdOrMemberEpoch,
