@@ -85,6 +85,10 @@ describe('share groups over the Kafka protocol', () => {
     expect(batchLastOffset(recordsOf(again))).equal(3);
   });
 
+  it('divide the records into ranges of the requested size, between batches', async () => {
+    expect(await (await member('a')).take({ batchSize: 5 })).equal('0-7 #1, 8-11 #1');
+  });
+
   it('apply acknowledgements before they fetch, and report them apart from the records', async () => {
     const a = await member('a');
     expect(await a.take({ maxRecords: 1 })).equal('0-3 #1');

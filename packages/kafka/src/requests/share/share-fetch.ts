@@ -9,6 +9,7 @@ import { byTopic, errorCode, errorCodeWithout, serve, type KafkaCall } from '../
 import type { BegunShareRequest, ShareMember } from '../../server/share-session-cache.ts';
 import type { RequestOf } from '../../wire/api.ts';
 import { leaderEndpoints } from '../leaders.ts';
+import { inBatches } from './acquired-batches.ts';
 import { acknowledge, acknowledgedIn, checkMember, leaderOf, resultsIn } from './acknowledgements.ts';
 
 /** `share.acquire.mode=record_limit` */
@@ -64,7 +65,11 @@ export const shareFetchHandler = serve(shareFetch, {
     ]);
     if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId);
     const results = resultsOf(acknowledged, resultsIn(fetched), begun.isNew);
-    const topics = byTopic(results, ({ topicId }) => topicId, partitionAnswer);
+    const topics = byTopic(
+      results,
+      ({ topicId }) => topicId,
+      (result) => partitionAnswer(result, request.batchSize),
+    );
     return {
       ...{ ...NOTHING, throttleTimeMs: fetched.throttleMs ?? 0 },
       acquisitionLockTimeoutMs: context.sharePartitions.lockMs(member.groupId),
@@ -123,7 +128,7 @@ function resultsOf(
   return [...results.values()];
 }
 
-const partitionAnswer = (result: Result) => ({
+const partitionAnswer = (result: Result, batchSize: number) => ({
   partitionIndex: result.partition,
   errorCode: fetchError(result.error),
   errorMessage: result.error?.message ?? null,
@@ -131,5 +136,5 @@ const partitionAnswer = (result: Result) => ({
   acknowledgeErrorMessage: result.acknowledgeError?.message ?? null,
   currentLeader: leaderOf(result),
   records: result.parts,
-  acquiredRecords: result.acquired,
+  acquiredRecords: inBatches(result, batchSize),
 });
