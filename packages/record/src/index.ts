@@ -80,3 +80,4 @@ export {
   type SnappyBlockCodec,
 } from './xerial.ts';
 export type { ValidatedBatch, ValidationRules } from './validation-rules.ts';
+export * from './schedule-headers.ts';

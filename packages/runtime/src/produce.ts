@@ -12,8 +12,7 @@ import {
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
-import { validateBatches, type Codecs } from '@tidemark/record';
-import { SCHEDULE_HEADER_PREFIX } from '@tidemark/schedule';
+import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX } from '@tidemark/record';
 import { RefusedBatches } from './refused-batches.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
 import { endOf, type Appended, type Partition } from './partition.ts';

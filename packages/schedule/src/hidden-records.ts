@@ -33,8 +33,10 @@ import {
   type Codecs,
   type CompressionType,
   type RecordHeader,
+  isScheduleHeader,
+  requestedDelivery,
+  type RequestedDelivery,
 } from '@tidemark/record';
-import { isScheduleHeader, requestedDelivery, type RequestedDelivery } from './schedule-headers.ts';
 import type { ScheduledRecord } from './schedule-request.ts';
 import type { Delivery } from './schedule-shard.ts';
 

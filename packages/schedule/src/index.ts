@@ -11,7 +11,6 @@ export {
 } from './schedule-shard.ts';
 export type { WaitingRecord } from './waiting-records.ts';
 export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
-export * from './schedule-headers.ts';
 export type { RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,

@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '@tidemark/core';
-import { delayLevels, MAX_DELAY_MS, requestedDelivery } from '@tidemark/schedule';
+import { delayLevels, MAX_DELAY_MS, requestedDelivery } from '@tidemark/record';
 import { expect } from 'chai';
 
 const NOW_MS = 1_700_000_000_000;

@@ -9,8 +9,8 @@ import {
   type Offset,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
+import { checkExpiration } from '@tidemark/record';
 import {
-  checkExpiration,
   decodePayload,
   type Destination,
   type ScheduleShard,

@@ -2,8 +2,7 @@
 // stream's requests are appended in the order in which they arrive.
 
 import { encodeUtf8, failure, type Failure, isFailure } from '@tidemark/core';
-import { BatchBuilder, type RecordHeader } from '@tidemark/record';
-import { DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/schedule';
+import { BatchBuilder, type RecordHeader, DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/record';
 import {
   failureDetail,
   MalformedRequest,

@@ -2,7 +2,7 @@
 
 import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import type { RescheduleRecordsRequestOutput, RescheduleRecordsResponse } from '@tidemark/messages';
-import { MAX_DELAY_MS } from '@tidemark/schedule';
+import { MAX_DELAY_MS } from '@tidemark/record';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';

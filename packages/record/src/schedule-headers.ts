@@ -9,7 +9,7 @@ import {
   type Failure,
   type TimestampMs,
 } from '@tidemark/core';
-import type { RecordHeader } from '@tidemark/record';
+import type { RecordHeader } from './record-header.ts';
 
 export const DELIVER_AT_HEADER = 'tidemark.deliver.at';
 export const DELAY_HEADER = 'tidemark.delay.ms';
