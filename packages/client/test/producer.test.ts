@@ -285,6 +285,25 @@ describe('Producer', () => {
     expect(values()).to.deep.equal(['a']);
   });
 
+  it('fails a record whose schedule a broker would reject, and sends the others', async () => {
+    const producer = fixture.producer();
+    const sent = producer.send({ topic: 'orders', value: 'a' });
+    const headers = { 'tidemark.expire.at': String(fixture.clock.wallMs() + 1_000) };
+    const invalid = [
+      { delayMs: 400 * 86_400_000 },
+      { delayMs: 5_000, headers },
+      { delayMs: 5, deliverAtMs: 5 },
+    ];
+    const errors = await Promise.all(
+      invalid.map((each) => rejection(producer.send({ topic: 'orders', ...each }))),
+    );
+    expect(errors[0]!.message).to.match(/INVALID_RECORD.*above the maximum/);
+    expect(errors[1]!.message).to.match(/INVALID_RECORD.*expires at/);
+    expect(errors[2]!.message).to.match(/INVALID_RECORD.*set only one/);
+    await sent;
+    expect(values()).to.deep.equal(['a']);
+  });
+
   it('schedules a record with a negative delay or time for now', () => {
     const sent = [{ delayMs: -5 }, { deliverAtMs: -5 }].flatMap((schedule) => scheduledHeaders(schedule));
     expect(sent.map(({ value }) => Buffer.from(value!).toString())).to.deep.equal(['0', '0']);

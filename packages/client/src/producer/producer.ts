@@ -4,7 +4,7 @@
 import { TidemarkError } from '@tidemark/core';
 import type { Clock, Timer } from '@tidemark/core';
 import { nodeCodecs } from '@tidemark/compression';
-import type { Codecs, RecordHeader } from '@tidemark/record';
+import { requestedDelivery, type Codecs, type RecordHeader } from '@tidemark/record';
 import { UnsentRecords } from './close-report.ts';
 import type { CloseReport } from './close-report.ts';
 import { splitBatch } from './batch-splitter.ts';
@@ -345,6 +345,15 @@ export class Producer<K = Bytes, V = Bytes> {
     } catch (cause) {
       this.#refused(done, notSerializable(topic, cause));
       return false;
+    }
+    if (present.delayMs !== undefined || present.deliverAtMs !== undefined) {
+      // The broker would reject the whole batch.
+      const delivery = requestedDelivery(given, this.#recordClock.wallMs());
+      if (!delivery.ok) {
+        const text = `a record for topic "${topic}" cannot be scheduled: ${delivery.message}`;
+        this.#refused(done, new TidemarkError(delivery.error, text));
+        return false;
+      }
     }
     this.#metrics.recordsAccepted += 1;
     const timestampMs = present.timestampMs ?? this.#recordClock.wallMs();
