@@ -1,7 +1,7 @@
 // A record as passed by the application.
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
-import type { RecordHeader } from '@tidemark/record';
+import { DELAY_HEADER, DELIVER_AT_HEADER, type RecordHeader } from '@tidemark/record';
 
 export type HeaderValue = Uint8Array | string | null;
 type HeaderList = readonly { readonly key: string; readonly value: HeaderValue }[];
@@ -51,8 +51,8 @@ export function scheduledHeaders({
   const given = recordHeaders(headers);
   if (deliverAtMs === undefined && delayMs === undefined) return given;
   const added: RecordHeader[] = [];
-  if (deliverAtMs !== undefined) added.push(timeHeader('tidemark.deliver.at', 'deliverAtMs', deliverAtMs));
-  if (delayMs !== undefined) added.push(timeHeader('tidemark.delay.ms', 'delayMs', delayMs));
+  if (deliverAtMs !== undefined) added.push(timeHeader(DELIVER_AT_HEADER, 'deliverAtMs', deliverAtMs));
+  if (delayMs !== undefined) added.push(timeHeader(DELAY_HEADER, 'delayMs', delayMs));
   return [...given, ...added];
 }
 
