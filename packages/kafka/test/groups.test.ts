@@ -384,14 +384,15 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await commit(2)).to.equal(0);
       expect(await waiting).to.include({ memberEpoch: 2, assignment: null });
       expect(await commit(3)).to.equal(errorTable.STALE_MEMBER_EPOCH.code);
-      const fetch = async (memberEpoch: number) => {
+      const fetch = async (memberEpoch: number, memberId = 'a') => {
         const topics = [{ name: '', topicId, partitionIndexes: [0] }];
         const { groups } = await client.ask(messages.offsetFetch, 10, {
-          groups: [{ groupId: 'busy', memberId: 'a', memberEpoch, topics }],
+          groups: [{ groupId: 'busy', memberId, memberEpoch, topics }],
         });
         return groups[0]!.errorCode;
       };
       expect([await fetch(2), await fetch(3)]).to.deep.equal([0, errorTable.STALE_MEMBER_EPOCH.code]);
+      expect(await fetch(2, '')).to.equal(UNKNOWN_MEMBER_ID.code);
     });
   });
 

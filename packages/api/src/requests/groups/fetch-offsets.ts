@@ -39,8 +39,10 @@ export const fetchOffsets = defineRequest({
       const current = await metadata.readBarrier(CURRENT_WITHIN_MS);
       if (isFailure(current)) return { error: failureDetail(unsure(current)) };
     }
-    const fenced =
-      memberId === '' ? undefined : groups.checkEpoch(groupIdOf(groupId), memberIdOf(memberId), memberEpoch);
+    const isMember = memberId !== '' || memberEpoch > 0;
+    const fenced = isMember
+      ? groups.checkEpoch(groupIdOf(groupId), memberIdOf(memberId), memberEpoch)
+      : undefined;
     if (fenced !== undefined) return { error: failureDetail(fenced) };
     const fetched = groups.fetchOffsets(
       groupIdOf(groupId),
