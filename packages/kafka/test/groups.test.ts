@@ -284,6 +284,11 @@ describe('consumer groups over the Kafka protocol', () => {
   });
 
   describe('with the new protocol', () => {
+    // Creates the topic of the coordinators.
+    before(async () => {
+      await (await connect()).ask(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['new'] });
+    });
+
     type Beat = Partial<RequestOf<typeof messages.consumerGroupHeartbeat>>;
     const beat = async (client: KafkaClient, groupId: string, memberEpoch: number, fields: Beat = {}) => {
       const joining = { subscribedTopicNames: ['orders'], rebalanceTimeoutMs: 60_000, topicPartitions: [] };
