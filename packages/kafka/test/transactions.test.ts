@@ -2,7 +2,7 @@
 
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { Producer, ProducerFenced } from '@tidemark/client';
-import { errorName } from '@tidemark/core';
+import { errorName, errorTable } from '@tidemark/core';
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/messages/index.ts';
@@ -215,6 +215,21 @@ describe('transactions over the Kafka protocol', () => {
       const response = (await handler.handle(call, request)) as ResponseOf<typeof messages.txnOffsetCommit>;
       expect(errorName(response.topics[0]!.partitions[0]!.errorCode)).to.equal('ILLEGAL_GENERATION');
     }
+  });
+
+  it('lets a new producer wait briefly for a coordinator that is starting', async () => {
+    const handler = handlers.get(messages.initProducerId.key)!;
+    const clock = { setTimer: (_delayMs: number, callback: () => void) => callback() };
+    const codeAfter = async (refusals: number): Promise<string> => {
+      const loading = { error: { code: errorTable.COORDINATOR_LOAD_IN_PROGRESS.code } };
+      const run = () => Promise.resolve(refusals-- > 0 ? loading : { producerId: 7, producerEpoch: 0 });
+      const call = { version: 5, run, context: { clock } } as unknown as KafkaCall;
+      const response = await handler.handle(call, { transactionalId: 'early', producerId: -1 });
+      const { errorCode } = response as ResponseOf<typeof messages.initProducerId>;
+      return errorCode === 0 ? 'ok' : errorName(errorCode);
+    };
+    expect(await codeAfter(3)).to.equal('ok');
+    expect(await codeAfter(Infinity)).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
   });
 
   describe('WriteTxnMarkers', () => {

@@ -22,17 +22,32 @@ const codeOf = (
   version: number,
 ): number => (transactionalId === null ? idempotentError(error) : transactionError(error, version, 4));
 
+/** The first producer of a cluster arrives while its coordinator starts. librdkafka would log a warning about that. */
+const LOADING_RETRIES = 20;
+const LOADING_PAUSE_MS = 25;
+
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
 export const initProducerIdHandler = serve(initProducerId, {
-  async handle({ run, version }, request) {
+  async handle({ run, version, context }, request) {
     const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request;
     if (transactionalId === '') return { errorCode: errorTable.INVALID_REQUEST.code, ...NO_PRODUCER };
     const expected = producerId < 0 ? {} : { producerId, producerEpoch };
-    const response = await run(requests.initProducerId, {
-      ...{ transactionalId: transactionalId ?? '', transactionTimeoutMs, ...expected },
+    const asked = {
+      transactionalId: transactionalId ?? '',
+      transactionTimeoutMs,
+      ...expected,
       keepPreparedTxn: false,
-    });
+    };
+    let response = await run(requests.initProducerId, asked);
+    for (
+      let retry = 0;
+      retry < LOADING_RETRIES && response.error?.code === COORDINATOR_LOAD_IN_PROGRESS.code;
+      retry++
+    ) {
+      await new Promise<void>((resolve) => void context.clock.setTimer(LOADING_PAUSE_MS, resolve));
+      response = await run(requests.initProducerId, asked);
+    }
     const errorCodeOf = codeOf(transactionalId, response.error, version);
     return {
       errorCode: errorCodeOf,
