@@ -30,7 +30,7 @@ const OTHERS = 'others';
 export const PARTITIONS = 6;
 export const VALUE_BYTES = 100;
 /** Time to schedule all records before the first one is due. */
-export const LEAD_MS = 30_000;
+export const leadMs = ({ records }: ScheduleLoad): number => Math.max(30_000, Math.ceil(records / 10));
 /** Ends the measurement this long after the last time, even if records are missing. */
 export const MAX_LATE_MS = 60_000;
 const TICK_MS = 10;
@@ -63,7 +63,7 @@ export async function scheduleLoad(address: string, load: ScheduleLoad): Promise
   const producer = new Producer({ brokers });
   try {
     const startMs = Date.now();
-    const firstMs = startMs + LEAD_MS;
+    const firstMs = startMs + leadMs(load);
     const endMs = firstMs + seconds * 1_000;
     const pending = new Set<Promise<unknown>>();
     for (let record = 0; record < records; record++) {

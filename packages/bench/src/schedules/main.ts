@@ -3,7 +3,7 @@
 // stdout.
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runCommand } from '../command.ts';
+import { positive, runCommand } from '../command.ts';
 import { processUsage } from '../process-usage.ts';
 import { alignedTable, count, fixed } from '../report.ts';
 import { measureInTurn, range } from '../rounds.ts';
@@ -20,6 +20,7 @@ Schedules records in one broker, and measures their delays while other records a
   --rate 10000          other records per second
   --rounds 3            measure each system this many times in turn
   --rocketmq DIR        also measure RocketMQ, with the jars in this folder. Maven downloads them if it is empty
+  --precisions 1000,100 values of RocketMQ's timerPrecisionMs; 1000 is its default
 `;
 
 const HEADERS = [
@@ -38,6 +39,7 @@ const HEADERS = [
 interface Options extends ScheduleLoad {
   readonly rounds: number;
   readonly rocketMq: string | undefined;
+  readonly precisionsMs: readonly number[];
 }
 
 interface Measurement extends ScheduleFigures {
@@ -61,16 +63,14 @@ function parse(): Options {
       rate: { type: 'string', default: '10000' },
       rounds: { type: 'string', default: '3' },
       rocketmq: { type: 'string' },
+      precisions: { type: 'string', default: '1000,100' },
     },
   });
-  const number = (name: 'records' | 'seconds' | 'rate' | 'rounds'): number => {
-    const value = Number(values[name]);
-    if (Number.isInteger(value) && value > 0) return value;
-    throw new Error(`--${name}: "${values[name]}" is not a whole number above 0`);
-  };
+  const number = (name: 'records' | 'seconds' | 'rate' | 'rounds'): number => positive(name, values[name]);
   return {
     ...{ records: number('records'), seconds: number('seconds'), rate: number('rate') },
     ...{ rounds: number('rounds'), rocketMq: values.rocketmq },
+    precisionsMs: values.precisions.split(',').map((text) => positive('precisions', text)),
   };
 }
 
@@ -84,12 +84,12 @@ async function startTidemark(): Promise<MeasuredBroker> {
 }
 
 /** By name. RocketMQ moves due records once per `timerPrecisionMs`, which is 1,000 by default and at least 100. */
-function systemsOf({ rocketMq }: Options): ReadonlyMap<string, () => Promise<MeasuredBroker>> {
+function systemsOf({ rocketMq, precisionsMs }: Options): ReadonlyMap<string, () => Promise<MeasuredBroker>> {
   const systems = new Map([['tidemark', startTidemark]]);
   if (rocketMq === undefined) return systems;
-  return systems
-    .set('rocketmq', () => RocketMq.start(rocketMq, 1_000))
-    .set('rocketmq, precision 100 ms', () => RocketMq.start(rocketMq, 100));
+  for (const ms of precisionsMs)
+    systems.set(`rocketmq, precision ${ms} ms`, () => RocketMq.start(rocketMq, ms));
+  return systems;
 }
 
 async function measure(

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@tidemark/cli';
 import { run } from '../child.ts';
-import { LEAD_MS, MAX_LATE_MS, VALUE_BYTES, type ScheduleFigures, type ScheduleLoad } from './load.ts';
+import { leadMs, MAX_LATE_MS, VALUE_BYTES, type ScheduleFigures, type ScheduleLoad } from './load.ts';
 
 const FILES = new URL('../../load/rocketmq/', import.meta.url);
 const MAX_DOWNLOAD_MS = 600_000;
@@ -60,10 +60,11 @@ export class RocketMq {
     return this.#servers.at(-1)!.pid!;
   }
 
-  async measure({ records, seconds, rate }: ScheduleLoad): Promise<ScheduleFigures> {
+  async measure(load: ScheduleLoad): Promise<ScheduleFigures> {
+    const { records, seconds, rate } = load;
     const program = fileURLToPath(new URL('ScheduleLoad.java', FILES));
-    const numbers = [records, seconds, rate, VALUE_BYTES, LEAD_MS, MAX_LATE_MS].map(String);
-    const maxMs = 2 * (LEAD_MS + MAX_LATE_MS) + seconds * 1_000;
+    const numbers = [records, seconds, rate, VALUE_BYTES, leadMs(load), MAX_LATE_MS].map(String);
+    const maxMs = 2 * (leadMs(load) + MAX_LATE_MS) + seconds * 1_000;
     const result = await run('java', [...this.#java(), program, this.#address, ...numbers], { maxMs });
     const line = result.stdout.split('\n').find((text) => text.startsWith('{'));
     if (line === undefined) throw new Error(`the load program has failed: ${result.stderr.slice(0, 1_000)}`);
