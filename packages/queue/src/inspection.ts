@@ -72,7 +72,7 @@ export class Inspection {
   countBatches(): number {
     const states = this.#states;
     if (this.#levels === undefined) return states.countRuns();
-    return this.#levels.countBatches() + states.countRuns(this.#endOffset);
+    return this.#levels.countBatches() + states.countRunsFrom(this.#endOffset);
   }
 
   /** The runs to store after a record in the window has changed: at least its own, up to `last`, and maybe others before and after it. */

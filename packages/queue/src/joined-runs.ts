@@ -1,5 +1,5 @@
 // Keeps the stored state of a group with priorities small. Its members finish urgent records all over the backlog, and each of them would be a
-// batch of the state. So neighbors are stored as one batch if a priority separates the acknowledged ones from those that were never delivered.
+// batch of the state. So neighbors are stored as one batch if a priority separates the acknowledged ones from records that were never delivered.
 // The next leader finds out which ones these are when it inspects the records.
 
 import { DEFAULT_LEVEL, type PrioritizedRecords } from './prioritized-records.ts';

@@ -83,6 +83,10 @@ export class RecordStates {
   #end: number;
   /** No block before this one has available records. */
   #firstAvailableBlock: number;
+  /** What each block has added to `#runs`, and the blocks for which that is outdated. A window can have thousands of blocks. */
+  readonly #counted = new Map<number, number>();
+  readonly #uncounted = new Set<number>();
+  #runs = 0;
 
   constructor(startOffset: number) {
     this.#start = startOffset;
@@ -117,6 +121,7 @@ export class RecordStates {
       const next = Math.min(end, (index + 1) * BLOCK);
       block.available += next - this.#end;
       block.runs = undefined;
+      this.#uncounted.add(index);
       this.#totals[AVAILABLE]! += next - this.#end;
       this.#firstAvailableBlock = Math.min(this.#firstAvailableBlock, index);
       this.#end = next;
@@ -130,6 +135,7 @@ export class RecordStates {
       const next = Math.min(end, (index + 1) * BLOCK);
       if (next - this.#end === BLOCK) {
         this.#blocks.set(index, ALL_ACKNOWLEDGED);
+        this.#uncounted.add(index);
         this.#totals[ACKNOWLEDGED]! += BLOCK;
         this.#end = next;
       } else {
@@ -170,6 +176,8 @@ export class RecordStates {
     const from = first % BLOCK;
     const size = last + 1 - first;
     fill(block, from, size, { state, count, hold });
+    this.#recount(index);
+    this.#recount(index + 1);
     this.#totals[before]! -= size;
     this.#totals[state]! += size;
     if (before === AVAILABLE) block.available -= size;
@@ -205,25 +213,48 @@ export class RecordStates {
       else while (next < blockEnd && isFinished(states[next % BLOCK] as RecordState)) next++;
       this.#forget(this.#start, next, states);
       this.#start = next;
-      if (next === (index + 1) * BLOCK || next === this.#end) this.#blocks.delete(index);
+      if (next === (index + 1) * BLOCK || next === this.#end) this.#remove(index);
       if (next < blockEnd) return;
     }
   }
 
-  /** About the number of runs from this offset to the end of the window, but not less. */
-  countRuns(first = this.#start): number {
-    const from = Math.max(first, this.#start);
-    if (from >= this.#end) return 0;
-    let sum = 0;
-    let wasUntouched = false;
-    for (let index = blockOf(from); index * BLOCK < this.#end; index++) {
-      const block = this.#block(index * BLOCK);
-      const isUntouched = block.states === ALL_AVAILABLE && block.delivered === 0;
-      if (from > Math.max(this.#start, index * BLOCK)) sum += runsIn(block, from % BLOCK);
-      else if (!(isUntouched && wasUntouched)) sum += block.runs ??= runsIn(block);
-      wasUntouched = isUntouched;
+  /** About the number of runs in the window, but not less. The time depends on the changes since the last call. */
+  countRuns(): number {
+    for (const index of this.#uncounted) {
+      const runs = this.#runsAddedBy(index);
+      this.#runs += runs - (this.#counted.get(index) ?? 0);
+      this.#counted.set(index, runs);
     }
+    this.#uncounted.clear();
+    return this.#runs;
+  }
+
+  /** The same from this offset on. The time depends on the number of records. */
+  countRunsFrom(first: number): number {
+    if (first <= this.#start) return this.countRuns();
+    if (first >= this.#end) return 0;
+    let sum = runsIn(this.#block(first), first % BLOCK);
+    for (let index = blockOf(first) + 1; index * BLOCK < this.#end; index++) sum += this.#runsAddedBy(index);
     return sum;
+  }
+
+  /** Neighboring blocks without a change are one run. */
+  #runsAddedBy(index: number): number {
+    const block = this.#block(index * BLOCK);
+    if (isUntouched(block) && isUntouched(this.#blocks.get(index - 1))) return 0;
+    return (block.runs ??= runsIn(block));
+  }
+
+  #recount(index: number): void {
+    if (this.#blocks.has(index)) this.#uncounted.add(index);
+  }
+
+  #remove(index: number): void {
+    this.#blocks.delete(index);
+    this.#runs -= this.#counted.get(index) ?? 0;
+    this.#counted.delete(index);
+    this.#uncounted.delete(index);
+    this.#recount(index + 1);
   }
 
   #forget(from: number, to: number, states: Uint8Array): void {
@@ -248,6 +279,9 @@ export class RecordStates {
 }
 
 const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
+
+const isUntouched = (block: Block | undefined): boolean =>
+  block?.states === ALL_AVAILABLE && block.delivered === 0;
 
 /** The records have the same state before. */
 function fill(
