@@ -8,6 +8,7 @@ import { nodeCodecs } from '@tidemark/compression';
 import { incrementalAlterConfigs } from '../src/messages/index.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { recordsOf, ShareClient, textOf } from './share-client.ts';
+import { TransactionalProducer } from './transactional-producer.ts';
 
 const GAP = 0;
 const ACCEPT = 1;
@@ -27,6 +28,7 @@ describe('share groups over the Kafka protocol', () => {
   before(async () => {
     const settings = {
       'share.coordinator.state.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
       'group.share.record.lock.duration.ms': '1000',
     };
     const started = await startWithContext(settings);
@@ -96,6 +98,22 @@ describe('share groups over the Kafka protocol', () => {
     const late = await a.fetch({ maxRecords: 1 }, [[4, 7, ACCEPT]]);
     expect(textOf(late)).equal('4-7 #1');
     expect(errorName(late.responses[0]!.partitions[0]!.acknowledgeErrorCode)).equal('INVALID_REQUEST');
+  });
+
+  it('deliver a transaction marker once, and finish it if it comes back', async () => {
+    const a = await member('a');
+    expect(await a.take()).equal('0-11 #1');
+    const producer = new TransactionalProducer(clients.at(-1)!, topic);
+    await producer.init();
+    expect(await producer.send(topic, ['in a transaction'])).equal('ok');
+    expect(await a.take({ maxRecords: 1 }, [[0, 11, ACCEPT]])).equal('12-12 #1');
+    expect(await producer.end('commit')).equal('ok');
+    expect(await a.take({ maxWaitMs: 5_000 }, [[12, 12, ACCEPT]])).equal('13-13 #1');
+    await produce(1);
+    expect(await a.take({}, [[13, 13, RELEASE]])).equal('14-14 #1');
+    expect(await a.acknowledge([14, 14, ACCEPT])).equal('ok');
+    const id = { groupId: 'workers', topicId, partition: 0 as PartitionIndex };
+    expect(await context.shareStates.summary(id)).include({ startOffset: 15 });
   });
 
   it('follow the filter and the order of the group', async () => {

@@ -15,6 +15,11 @@ export interface AcquiredRange extends OffsetRange {
   readonly deliveryCount: number;
 }
 
+export interface DeliverableBatch extends OffsetRange {
+  /** A transaction marker. It is delivered only once, so that it cannot become a dead letter by running out of deliveries. */
+  readonly isMarker?: boolean;
+}
+
 /** What the caller has read from the log. */
 export interface ReadRecords {
   /** The `nextOffset` at which it began. */
@@ -22,7 +27,7 @@ export interface ReadRecords {
   /** The offset after everything that was read. */
   readonly endOffset: number;
   /** The batches with records that can be delivered, in offset order. Nothing in between can be. */
-  readonly batches: readonly OffsetRange[];
+  readonly batches: readonly DeliverableBatch[];
   /** At least one batch is delivered, even if it has more records. */
   readonly maxRecords: number;
   /** True: never more than `maxRecords`, even if that divides a batch (`share.acquire.mode=record_limit`). */
@@ -57,8 +62,9 @@ export function acquire(
     if (offset > at) effects.absent(at, offset - 1);
     at = Math.max(at, offset);
   };
-  for (const { firstOffset, lastOffset } of read.batches) {
+  for (const { firstOffset, lastOffset, isMarker = false } of read.batches) {
     if (left <= 0) return acquired;
+    if (isMarker && wasDelivered(states, firstOffset)) continue;
     passTo(firstOffset);
     states.extendTo(lastOffset + 1);
     while (at <= lastOffset) {
@@ -84,6 +90,9 @@ export function acquire(
   passTo(read.endOffset);
   return acquired;
 }
+
+const wasDelivered = (states: RecordStates, offset: number): boolean =>
+  offset >= states.start && offset < states.end && states.runAt(offset, offset).count > 0;
 
 /** The first records of an available run, as far as they are all wanted or all not. */
 function evenPart(run: Run, isWanted: ((offset: number) => boolean) | undefined): Run {

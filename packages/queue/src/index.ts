@@ -1,5 +1,5 @@
 export type { AcknowledgeType, Acknowledgement } from './acknowledgement.ts';
-export type { AcquiredRange, OffsetRange, ReadRecords } from './acquisition.ts';
+export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords } from './acquisition.ts';
 export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './inspection.ts';

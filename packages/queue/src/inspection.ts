@@ -150,6 +150,6 @@ export function upTo(endOffset: number, read: ReadRecords): ReadRecords {
   if (read.endOffset <= endOffset) return read;
   const batches = read.batches
     .filter(({ firstOffset }) => firstOffset < endOffset)
-    .map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset: Math.min(lastOffset, endOffset - 1) }));
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
   return { ...read, endOffset, batches };
 }

@@ -158,6 +158,7 @@ export class ShareNode extends ReplicaNode {
         maxBytes: 1_000_000,
         isExact: false,
         endsFormerLocks,
+        withMarkers: false,
       },
     });
     const taking: Taking = { text: undefined, cancel: () => fetching.cancel() };

@@ -3610,6 +3610,7 @@ export interface ShareFetchRequest {
   'maxRecords'?: (number);
   'exact'?: (boolean);
   'endsFormerLocks'?: (boolean);
+  'withMarkers'?: (boolean);
 }
 
 export interface ShareFetchRequestOutput {
@@ -3621,6 +3622,7 @@ export interface ShareFetchRequestOutput {
   'maxRecords': (number);
   'exact': (boolean);
   'endsFormerLocks': (boolean);
+  'withMarkers': (boolean);
 }
 
 export interface ShareFetchResponse {

@@ -4,14 +4,15 @@ import type { Offset } from '@tidemark/core';
 import {
   AbortedFilter,
   batchBaseOffset,
+  batchEndTxnMarker,
   batchIsControl,
   batchLastOffset,
   batchSizeBytes,
 } from '@tidemark/record';
-import type { AcquiredRange, OffsetRange } from '@tidemark/queue';
+import type { AcquiredRange, DeliverableBatch } from '@tidemark/queue';
 import type { FetchOutcome } from '../requests.ts';
 
-export interface ReadBatch extends OffsetRange {
+export interface ReadBatch extends DeliverableBatch {
   /** The part that contains the batch, and its position there. */
   readonly part: Uint8Array;
   readonly from: number;
@@ -28,8 +29,11 @@ export interface LogRead {
   readonly batches: readonly ReadBatch[];
 }
 
-/** Without control batches and those of aborted transactions. */
-export function deliverableBatches({ parts, aborted }: FetchOutcome): readonly ReadBatch[] {
+/** Without the batches of aborted transactions, and without control batches other than the transaction markers that are asked for. */
+export function deliverableBatches(
+  { parts, aborted }: FetchOutcome,
+  withMarkers = false,
+): readonly ReadBatch[] {
   const batches: ReadBatch[] = [];
   const filter = new AbortedFilter(aborted);
   for (const part of parts) {
@@ -38,9 +42,10 @@ export function deliverableBatches({ parts, aborted }: FetchOutcome): readonly R
       const from = to;
       to += batchSizeBytes(part, from);
       const isAborted = filter.isAborted(part, from);
-      if (isAborted || batchIsControl(part, from)) continue;
+      const isMarker = withMarkers && batchEndTxnMarker(part, from) !== undefined;
+      if (isAborted || (batchIsControl(part, from) && !isMarker)) continue;
       const firstOffset: Offset = batchBaseOffset(part, from);
-      batches.push({ firstOffset, lastOffset: batchLastOffset(part, from), part, from, to });
+      batches.push({ firstOffset, lastOffset: batchLastOffset(part, from), isMarker, part, from, to });
     }
   }
   return batches;

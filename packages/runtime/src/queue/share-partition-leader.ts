@@ -61,6 +61,8 @@ export interface DeliveryWish {
   readonly isExact: boolean;
   /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
   readonly endsFormerLocks: boolean;
+  /** The member gets transaction markers, too, unless the group inspects its records. */
+  readonly withMarkers: boolean;
 }
 
 /** The state of one record. */
@@ -372,7 +374,10 @@ export class SharePartitionLeader implements PartitionWatcher {
       // The records were deleted while they were read.
       if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
       if (outcome.failure !== undefined) return outcome.failure;
-      const batches = deliverableBatches(outcome);
+      const batches = deliverableBatches(
+        outcome,
+        wish.withMarkers && this.#groupSettings.rules === undefined,
+      );
       const read = { ...wish, firstOffset, endOffset: outcome.nextOffset, batches };
       await this.#reader.inspect(records, read);
       const time = this.#time;

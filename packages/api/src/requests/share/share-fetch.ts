@@ -30,7 +30,7 @@ export const shareFetch = defineRequest({
     request: ShareFetchRequestOutput,
     call: Call,
   ): Promise<ShareFetchResponseAnswer> {
-    const { groupId, memberId, exact: isExact, endsFormerLocks } = request;
+    const { groupId, memberId, exact: isExact, endsFormerLocks, withMarkers } = request;
     checkLimits(request);
     const startedMs = context.clock.monotonicMs();
     let lockedAtMs = Infinity;
@@ -50,7 +50,7 @@ export const shareFetch = defineRequest({
         permission(wire) ?? context.sharePartitions.find(groupId, address),
       async (partitions) => {
         const fetching = context.sharePartitions.fetch({
-          ...{ partitions, member: memberId, maxRecords, maxBytes, isExact, endsFormerLocks },
+          ...{ partitions, member: memberId, maxRecords, maxBytes, isExact, endsFormerLocks, withMarkers },
           // If a partition cannot be read, respond immediately so that the client learns of the error.
           maxWaitMs:
             partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),

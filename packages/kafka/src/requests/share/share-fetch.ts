@@ -100,6 +100,7 @@ async function fetch(
     exact: request.shareAcquireMode === RECORD_LIMIT,
     // Kafka's clients give up what they have received from an earlier leader.
     endsFormerLocks: true,
+    withMarkers: true,
   });
 }
 
