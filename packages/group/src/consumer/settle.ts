@@ -37,14 +37,16 @@ export function renewEpoch(
   context: ConsumerContext,
 ): void {
   const { state } = live;
-  const topicsHash = hashOfTopics(state.subscribedTopics(), context.topics);
+  const subscribed = state.subscribedTopics();
+  const topicsHash = hashOfTopics(subscribed, context.topics);
   if (cause === undefined && topicsHash === state.topicsHash) return;
   const { time, settings } = context;
   const generation = state.epoch as Generation;
   const entry = { timestampMs: time.timestampMs, generation, cause: cause ?? TOPICS_CHANGED };
   live.history.add(entry, settings.maxRememberedRebalances);
-  // As in Kafka 4.3, the first member of a consumer group gets epoch 2.
-  const value = { epoch: Math.max(state.epoch, state.isShare ? 0 : 1) + 1, topicsHash };
+  // As in Kafka 4.3, epoch 1 of a consumer group is the one without topics.
+  const firstEpoch = state.isShare || subscribed.size === 0 ? 1 : 2;
+  const value = { epoch: Math.max(state.epoch + 1, firstEpoch), topicsHash };
   live.write({ type: 'consumerGroup', groupId: state.groupId, value }, context);
 }
 

@@ -196,11 +196,11 @@ describe('topics of a group with the new protocol', () => {
     const story = new ConsumerStory({});
     const mayDescribe = (topic: string): boolean => topic !== 'orders.secret';
     const fields = { topics: [], pattern: 'orders.*', mayDescribe };
-    expect(story.told(story.beat('a', 0, fields))).to.equal('2: ');
-    const waiting = story.beat('a', 2, { owned: [], mayDescribe });
+    expect(story.told(story.beat('a', 0, fields))).to.equal('1: ');
+    const waiting = story.beat('a', 1, { owned: [], mayDescribe });
     const created = { orders: { partitions: 1 }, 'orders.secret': { partitions: 1 }, my: { partitions: 1 } };
     story.setTopics(created, ['orders', 'orders.secret', 'my']);
-    expect(story.told(waiting)).to.equal('3: orders-0');
+    expect(story.told(waiting)).to.equal('2: orders-0');
   });
 
   it('are read from the beginning if they were created after the subscription, also for the next coordinator', () => {
