@@ -109,6 +109,8 @@ describe('share groups over the Kafka protocol', () => {
     expect(partitionsOf(await beat(client, 'a', joined.memberEpoch, { groupId: 'queue' }))).to.deep.equal([
       0, 1,
     ]);
+    expect(states.get('queue 1')).to.include({ startOffset: 0 });
+    expect(await offsets([1]), 'a partition without records').to.deep.equal([[1, -1, -1]]);
     expect(states.get('queue 0'), 'not replaced').to.deep.equal({ stateEpoch: 2, startOffset: 1 });
     expect((await alter(0))[0]).to.equal(NON_EMPTY_GROUP.code);
     await beat(client, 'a', -1, { groupId: 'queue' });

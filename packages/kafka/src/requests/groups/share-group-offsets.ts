@@ -17,6 +17,10 @@ const status = (error: Partial<WireError> | null | undefined) => ({
 /** Kafka describes partitions that the group does not read with the offset -1. */
 const NO_OFFSET: ShareGroupOffset = { startOffset: -1, leaderEpoch: -1, lag: -1 };
 
+/** Kafka has no offset for a partition either until it has had a record. */
+const withoutEmpty = (offset: ShareGroupOffset): ShareGroupOffset =>
+  offset.startOffset === 0 && offset.lag === 0 ? { ...offset, ...NO_OFFSET } : offset;
+
 function wantedOffsets(
   { topics }: DescribedGroup,
   offsets: readonly ShareGroupOffset[],
@@ -51,7 +55,7 @@ export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets,
         groups.map(async (group) => {
           const { groupId } = group;
           const { error, offsets = [] } = await run(requests.describeShareGroupOffsets, { groupId });
-          const found = error == null ? wantedOffsets(group, offsets, topicIdOf) : [];
+          const found = error == null ? wantedOffsets(group, offsets.map(withoutEmpty), topicIdOf) : [];
           return { groupId, topics: topicAnswers(found), ...status(error) };
         }),
       ),
