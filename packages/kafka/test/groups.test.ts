@@ -348,6 +348,15 @@ describe('consumer groups over the Kafka protocol', () => {
       ]);
     });
 
+    it('asks for heartbeats as rarely as the settings of the group say', async () => {
+      const client = await connect();
+      expect(await beat(client, 'quiet', 0, { memberId: 'a' })).to.include({ heartbeatIntervalMs: 1_500 });
+      const configs = [{ name: 'consumer.heartbeat.interval.ms', value: '10000', configOperation: 0 }];
+      const resources = [{ resourceType: 32, resourceName: 'quiet', configs }];
+      await client.ask(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+      expect(await beat(client, 'quiet', 0, { memberId: 'a' })).to.include({ heartbeatIntervalMs: 10_000 });
+    });
+
     it('rejects empty IDs, and commits of versions that do not know member epochs', async () => {
       const client = await connect();
       expect(await beat(client, '', 0, { memberId: 'a' })).to.include({ errorCode: INVALID_REQUEST.code });

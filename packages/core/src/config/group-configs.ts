@@ -36,7 +36,7 @@ export const groupSpecs = {
   'group.consumer.heartbeat.interval.ms': int(5_000, {
     min: 1,
     unit: 'ms',
-    doc: 'How often members with the new group protocol (KIP-848) send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time, so that a longer interval does not delay a rebalance.',
+    doc: 'How often members with the new group protocol (KIP-848) send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time, so that a longer interval does not delay a rebalance. Kafka clients cannot wait that long for a response: they send a heartbeat every 1.5 s, unless a longer interval is set explicitly, which delays their rebalances.',
   }),
   'group.consumer.max.size': int(2 ** 31 - 1, {
     min: 1,
@@ -57,7 +57,7 @@ export const groupSpecs = {
   'group.share.heartbeat.interval.ms': int(5_000, {
     min: 1,
     unit: 'ms',
-    doc: 'How often members of share groups send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time.',
+    doc: 'How often members of share groups send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time. Kafka clients send one every 1.5 s, unless a longer interval is set explicitly.',
   }),
   'group.share.max.size': int(200, {
     min: 1,

@@ -8,7 +8,7 @@ import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { consumerGroupHeartbeat } from '../../messages/consumer-group-heartbeat.ts';
 import { serve } from '../../server/handler.ts';
-import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
+import { chosenIntervalMs, heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 
 export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
   async handle({ run, caller, context, software, version }, request) {
@@ -20,7 +20,7 @@ export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
     const owned = topicPartitions?.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topic: '', topicId, partition })),
     );
-    const patience = patienceOf(software.name);
+    const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'consumer'));
     const response = await run(requests.consumerGroupHeartbeat, {
       ...{ groupId, memberId, memberEpoch, clientId: caller.clientId, maxWaitMs: patience.maxWaitMs },
       takesOver: false,

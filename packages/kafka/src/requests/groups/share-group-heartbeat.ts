@@ -4,12 +4,12 @@ import { requests } from '@tidemark/api';
 import type { WireError } from '@tidemark/messages';
 import { shareGroupHeartbeat } from '../../messages/share-group-heartbeat.ts';
 import { serve } from '../../server/handler.ts';
-import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
+import { chosenIntervalMs, heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 
 export const shareGroupHeartbeatHandler = serve(shareGroupHeartbeat, {
-  async handle({ run, caller, software }, request) {
+  async handle({ run, caller, context, software }, request) {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request;
-    const patience = patienceOf(software.name);
+    const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'share'));
     const response = await run(requests.shareGroupHeartbeat, {
       ...{ groupId, memberId, memberEpoch, clientId: caller.clientId, maxWaitMs: patience.maxWaitMs },
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
