@@ -321,7 +321,8 @@ describe('consumer groups over the Kafka protocol', () => {
         authorizedOperations: 3_400,
         members: [{ ...a, subscribedTopicRegex: '' }],
       });
-      expect(revoking!.members[0]!.assignment.topicPartitions[0]!.partitions).to.deep.equal([0, 1, 2, 3]);
+      const older = revoking!.members.at(-1)!;
+      expect(older.assignment.topicPartitions[0]!.partitions).to.deep.equal([0, 1, 2, 3]);
       expect(has(await beat(one, 'new', 2, { ...a, ...owning(0, 1) }))).to.deep.equal({
         epoch: 3,
         partitions: [0, 1],
@@ -334,9 +335,9 @@ describe('consumer groups over the Kafka protocol', () => {
         expect(assignment).to.deep.equal(targetAssignment);
         return [memberId, memberEpoch, assignment.topicPartitions[0]!.partitions];
       });
-      expect(members).to.have.deep.members([
-        ['a', 3, [0, 1]],
+      expect(members).to.deep.equal([
         ['b', 3, [2, 3]],
+        ['a', 3, [0, 1]],
       ]);
       const classic = await one.ask(messages.describeGroups, 6, { groups: ['new'] });
       expect(classic.groups[0]!.errorCode).to.equal(GROUP_ID_NOT_FOUND.code);
@@ -363,6 +364,8 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await beat(client, 'strict', 0, { memberId: '' })).to.include({
         errorCode: INVALID_REQUEST.code,
       });
+      const { groups } = await client.ask(messages.consumerGroupDescribe, 1, { groupIds: [''] });
+      expect(groups[0]!.errorCode).to.equal(errorTable.INVALID_GROUP_ID.code);
       const { memberEpoch } = await beat(client, 'strict', 0, { memberId: 'a' });
       const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
       const { topics } = await client.ask(messages.offsetCommit, 8, {

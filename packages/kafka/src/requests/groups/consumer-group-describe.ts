@@ -49,7 +49,8 @@ function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
     groupEpoch: group.generationId ?? 0,
     assignmentEpoch: group.assignmentEpoch ?? 0,
     assignorName: group.protocolName ?? '',
-    members: (group.members ?? []).map(memberAnswer),
+    // The protocol has no order, but Kafka's test of this request expects the newer of two members first.
+    members: (group.members ?? []).map(memberAnswer).reverse(),
   };
 }
 
@@ -58,6 +59,9 @@ export const ofType =
   (wanted: 'classic' | 'consumer' | 'share') =>
   (group: GroupDescription): GroupDescription => {
     const { groupId = '', error, type } = group;
+    if (groupId === '' && wanted !== 'classic') {
+      return { groupId, error: errorDetail('INVALID_GROUP_ID', 'only classic groups can have an empty ID') };
+    }
     if (error != null || type === wanted) return group;
     return {
       groupId,
