@@ -1,5 +1,6 @@
 // Lets 100 workers process the jobs of a topic with four partitions: `make chaos-queue JOBS=10000 KILLS=5`. Every job must be finished, except those
-// that always fail, which must become dead letters after the last attempt. Prints how much of the workers' time was used.
+// that always fail, which must become dead letters after the last attempt. Prints how much of the workers' time was used, with
+// and without the time in which they were frozen or their process was being replaced.
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -56,11 +57,13 @@ const jobs = Array.from({ length: Number(values.jobs) }, (_, number) => drawJob(
 const finished = new Map<number, number>();
 let ready = 0;
 let newestMs = 0;
+/** Periods in which a process could not work. Joining the group counts as working time. */
+const absences: { readonly fromMs: number; toMs: number }[] = [];
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
-for (let count = 0; count < PROCESSES; count++) start();
+for (let count = 0; count < PROCESSES; count++) start(() => ready++);
 await eventually('all workers', START_MS, () => (ready === PROCESSES ? true : undefined));
 await write(jobs);
 await eventually('the first finished job', 60_000, () => (finished.size > 0 ? true : undefined));
@@ -77,21 +80,29 @@ const missing = lasting.filter(({ number }) => !finished.has(number));
 const wrong = [...dead].filter(([number]) => jobs[number]!.fails !== 'always');
 const early = [...dead].filter(([, attempts]) => attempts !== ATTEMPTS);
 const usefulMs = jobs.reduce((sum, job) => sum + costMs(job, ATTEMPTS), 0);
-const share = usefulMs / (PROCESSES * JOBS_EACH * (newestMs - beganMs));
+const allMs = PROCESSES * (newestMs - beganMs);
+const absentMs = absences.reduce(
+  (sum, { fromMs, toMs }) => sum + Math.max(0, Math.min(toMs, newestMs) - fromMs),
+  0,
+);
+const percentOf = (processMs: number): string => ((100 * usefulMs) / (JOBS_EACH * processMs)).toFixed(1);
 const again = [...finished.values()].filter((count) => count > 1).length;
 print(
-  `${jobs.length} jobs in ${((newestMs - beganMs) / 1_000).toFixed(1)} s, ${(share * 100).toFixed(1)} % of the workers' time`,
+  `${jobs.length} jobs in ${((newestMs - beganMs) / 1_000).toFixed(1)} s, ${percentOf(allMs)} % of the time of 100 workers`,
 );
+if (absentMs > 0)
+  print(`${percentOf(allMs - absentMs)} % of the time in which workers were neither frozen nor dead`);
 print(
   `finished ${finished.size}, ${again} of them more than once; dead letters ${dead.size}, ${early.length} with another number of attempts`,
 );
-const isRight = missing.length === 0 && wrong.length === 0 && dead.size === jobs.length - lasting.length;
+const isRight =
+  missing.length + wrong.length + early.length === 0 && dead.size === jobs.length - lasting.length;
 await cluster.dispose();
 if (!isRight && folder.keep()) print(`kept: ${folder.path}`);
 print(
   isRight
     ? 'PASSED: every job is finished or a dead letter'
-    : `FAILED: ${missing.length} jobs missing, ${wrong.length} wrong dead letters`,
+    : `FAILED: ${missing.length} jobs missing, ${wrong.length + early.length} wrong dead letters`,
 );
 process.exit(isRight ? 0 : 1);
 
@@ -103,11 +114,11 @@ async function write(all: readonly QueueJob[]): Promise<void> {
   await producer.close();
 }
 
-function start(): void {
+function start(onReady: () => void): void {
   const args = [brokers.join(','), 'jobs', 'workers', String(JOBS_EACH)];
   const child = startWorker(WORKER, args, 'inherit', (line) => {
     if (line === 'ready') {
-      ready++;
+      onReady();
       return;
     }
     newestMs = performance.now();
@@ -119,15 +130,21 @@ function start(): void {
 /** Kills a worker process, or freezes it until others have its jobs, and starts another one. */
 async function strike(isFrozen: boolean): Promise<void> {
   const child = [...running][draw(running.size)]!;
+  const absence = { fromMs: performance.now(), toMs: Infinity };
+  absences.push(absence);
+  const back = (): void => {
+    absence.toMs = performance.now();
+  };
   if (isFrozen) {
     child.kill('SIGSTOP');
     await pause(LOCK_MS + 1_000);
     child.kill('SIGCONT');
+    back();
     return;
   }
   running.delete(child);
   await ended(child);
-  start();
+  start(back);
 }
 
 /** The dead jobs with their numbers of attempts. Waits for `expected` of them. */
