@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 
 node_modules/.package-lock.json: package-lock.json .npmrc
@@ -74,6 +74,10 @@ bench-schedules: build
 # How the cost of a broker grows with partitions, consumers, log size and connections. Options: ARGS="--only log --plot scaling.svg"
 bench-scaling: build
 	node packages/bench/dist/scaling/main.js $(ARGS)
+
+# The latency of one record at a time, with three replicas and with one. BEFORE: see bench-peers.
+bench-single: build
+	node packages/bench/dist/single/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
 
 # Compares three brokers with an earlier build and with Kafka in ROUNDS alternating rounds. BEFORE: a checkout in which `make build` was run.
 # KAFKA_PEER and KAFKA_DIR: see bench.
