@@ -1,8 +1,8 @@
 // Lets 100 share consumers work on the jobs of a topic.
 //
-// Arguments: bootstrap servers, topic, group, and number of jobs. A job takes 10 to 500 ms. One in a hundred always fails, and one in twenty fails
-// the first time. Prints one JSON line: the duration, the share of the workers' time that was used, and the jobs with another number of attempts
-// than expected.
+// Arguments: bootstrap servers, topic, group, number of jobs, and max.poll.records. A job takes 10 to 500 ms. One in a hundred always fails, and one
+// in twenty fails the first time. Prints one JSON line: the duration, the share of the workers' time that was used, and the jobs with another number
+// of attempts than expected.
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -40,7 +40,7 @@ public class QueueLoad {
         attempts = jobs.stream().map(job -> new AtomicInteger()).toArray(AtomicInteger[]::new);
         left.set(jobs.stream().mapToInt(Job::attempts).sum());
         List<Thread> workers = new ArrayList<>();
-        for (int count = 0; count < WORKERS; count++) workers.add(new Thread(() -> work(args[0], args[1], args[2])));
+        for (int count = 0; count < WORKERS; count++) workers.add(new Thread(() -> work(args[0], args[1], args[2], args[4])));
         workers.forEach(Thread::start);
         Thread.sleep(JOIN_MS);
         try (var producer = new KafkaProducer<Integer, Integer>(Map.of("bootstrap.servers", args[0]), new IntegerSerializer(), new IntegerSerializer())) {
@@ -59,12 +59,12 @@ public class QueueLoad {
         System.exit(0);
     }
 
-    private static void work(String servers, String topic, String group) {
+    private static void work(String servers, String topic, String group, String maxPollRecords) {
         Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", servers, "group.id", group));
         settings.put("share.acknowledgement.mode", "explicit");
         // Otherwise one worker gets a whole batch of jobs, and the others wait.
         settings.put("share.acquire.mode", "record_limit");
-        settings.put("max.poll.records", 1);
+        settings.put("max.poll.records", maxPollRecords);
         try (var consumer = new KafkaShareConsumer<>(settings, new IntegerDeserializer(), new IntegerDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (!isOver) {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Cell } from '../cell.ts';
 import { run } from '../child.ts';
-import { runCommand } from '../command.ts';
+import { positive, runCommand } from '../command.ts';
 import { startKafka } from '../kafka-system.ts';
 import { peer, type Peer } from '../kafka-tools.ts';
 import { choices } from '../options.ts';
@@ -25,6 +25,7 @@ Measures how long a new member of a group of twelve waits for its first record, 
                              joins with either group protocol, and jobs of a share group
   --joins 5                  how often a member joins in each round
   --jobs 20000               jobs of the workers in each round
+  --max-poll-records 1       jobs that a worker holds; with 2, it has the next one when it finishes a job
   --rounds 2                 measure each system this many times in turn
 `;
 
@@ -47,6 +48,7 @@ interface Options {
   readonly loads: readonly Load[];
   readonly joins: string;
   readonly jobs: string;
+  readonly maxPollRecords: string;
   readonly rounds: number;
 }
 
@@ -84,6 +86,7 @@ function parse(): Options {
       loads: { type: 'string', default: 'classic,consumer,queue' },
       joins: { type: 'string', default: '5' },
       jobs: { type: 'string', default: '20000' },
+      'max-poll-records': { type: 'string', default: '1' },
       rounds: { type: 'string', default: '2' },
     },
   });
@@ -92,6 +95,7 @@ function parse(): Options {
     throw new Error('--kafka-peer and --kafka-dir are needed: the Java client is there');
   return {
     ...{ tools: { script, directory }, joins, jobs, rounds: Number(values.rounds) },
+    maxPollRecords: String(positive('max-poll-records', values['max-poll-records'])),
     systems: choices(values.systems, 'systems', Object.keys(systems)),
     loads: choices(values.loads, 'loads', LOADS),
   };
@@ -131,9 +135,9 @@ async function runLoad(
   client: string,
   load: Load,
   topic: string,
-  { tools, joins, jobs }: Options,
+  { tools, joins, jobs, maxPollRecords }: Options,
 ): Promise<string> {
-  const args = load === 'queue' ? [topic, 'workers', jobs] : [topic, load, joins];
+  const args = load === 'queue' ? [topic, 'workers', jobs, maxPollRecords] : [topic, load, joins];
   if (client === 'java') {
     const program = load === 'queue' ? 'QueueLoad.java' : 'JoinLoad.java';
     const source = fileURLToPath(new URL(`../../load/${program}`, import.meta.url));

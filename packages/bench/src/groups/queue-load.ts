@@ -1,4 +1,4 @@
-// The same as load/QueueLoad.java, with Tidemark's own client: `queue-load.js SERVERS TOPIC GROUP JOBS`.
+// The same as load/QueueLoad.java, with Tidemark's own client: `queue-load.js SERVERS TOPIC GROUP JOBS MAX_POLL_RECORDS`.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Producer, QueueConsumer } from '@tidemark/client';
 
@@ -7,7 +7,7 @@ const ATTEMPTS = 5;
 const JOIN_MS = 20_000;
 const STALLED_MS = 60_000;
 
-const [servers = '', topic = '', groupId = '', count] = process.argv.slice(2);
+const [servers = '', topic = '', groupId = '', count, maxPollRecords] = process.argv.slice(2);
 const brokers = servers.split(',');
 const jobs = Array.from({ length: Number(count) }, (_, number) => {
   const kind = number % 100;
@@ -28,7 +28,7 @@ const consumers = Array.from(
       brokers,
       groupId,
       topics: [topic],
-      config: { 'max.poll.records': 1, 'share.acquire.mode': 'record_limit' },
+      config: { 'max.poll.records': Number(maxPollRecords), 'share.acquire.mode': 'record_limit' },
     }),
 );
 const runs = consumers.map((consumer) =>
