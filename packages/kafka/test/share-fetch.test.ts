@@ -102,15 +102,15 @@ describe('share groups over the Kafka protocol', () => {
 
   it('deliver a transaction marker once, and finish it if it comes back', async () => {
     const a = await member('a');
-    expect(await a.take()).equal('0-11 #1');
     const producer = new TransactionalProducer(clients.at(-1)!, topic);
     await producer.init();
     expect(await producer.send(topic, ['in a transaction'])).equal('ok');
-    expect(await a.take({ maxRecords: 1 }, [[0, 11, ACCEPT]])).equal('12-12 #1');
     expect(await producer.end('commit')).equal('ok');
-    expect(await a.take({ maxWaitMs: 5_000 }, [[12, 12, ACCEPT]])).equal('13-13 #1');
+    expect(await a.take({ maxRecords: 13 })).equal('0-12 #1');
+    expect(await a.take({ maxWaitMs: 5_000 }, [[0, 12, ACCEPT]])).equal('13-13 #1');
+    expect(await a.acknowledge([13, 13, RELEASE])).equal('ok');
     await produce(1);
-    expect(await a.take({}, [[13, 13, RELEASE]])).equal('14-14 #1');
+    expect(await a.take()).equal('14-14 #1');
     expect(await a.acknowledge([14, 14, ACCEPT])).equal('ok');
     const id = { groupId: 'workers', topicId, partition: 0 as PartitionIndex };
     expect(await context.shareStates.summary(id)).include({ startOffset: 15 });

@@ -17,7 +17,7 @@ const status = (error: Partial<WireError> | null | undefined) => ({
 /** Kafka describes partitions that the group does not read with the offset -1. */
 const NO_OFFSET: ShareGroupOffset = { startOffset: -1, leaderEpoch: -1, lag: -1 };
 
-/** Kafka has no offset for a partition either until it has had a record. */
+/** As in Kafka, a partition that never had a record is described without an offset. */
 const withoutEmpty = (offset: ShareGroupOffset): ShareGroupOffset =>
   offset.startOffset === 0 && offset.lag === 0 ? { ...offset, ...NO_OFFSET } : offset;
 
