@@ -40,7 +40,11 @@ async function answered(key: number, version: number, run: () => Promise<object>
   // FindCoordinator only finds those of groups.
   const request = { ...(read as object), keyType: 0 };
   const caller = { principal: '', host: '', clientId: '' };
-  const context = { groups: { newMemberId: () => 'm', hasEpoch: () => false } };
+  const context = {
+    groups: { newMemberId: () => 'm', hasEpoch: () => false },
+    metadata: { image: { groupConfigs: () => new Map<string, string>() } },
+    config: { isSet: () => false },
+  };
   const call = { version, run, caller, context, software: { name: '' } } as unknown as KafkaCall;
   const response = await handler
     .handle(call, request)
