@@ -82,6 +82,18 @@ export class LogFiles {
     await removeStraySnapshots(disk, directory, (stray) => bases.has(stray));
   }
 
+  /** Persists the producer state that an empty log starts with. Creates the segment's file, without which recovery ignores snapshots. */
+  async saveInitialProducers(): Promise<void> {
+    const { segments, producers, directory } = this.#state;
+    if (producers.size === 0) return;
+    const { active } = segments;
+    active.file ??= await this.#context.files.hold(active.path, 'create');
+    active.isCreated = true;
+    this.#state.isDirectoryDirty = true;
+    const bytes = encodeProducerSnapshot(producers.entries());
+    await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
+  }
+
   /** Captures the current producer state for a `checkpoint` after the log is synced up to here. */
   captureProducers(): { readonly offset: number; readonly bytes: Uint8Array } {
     const { nextOffset, producers } = this.#state;

@@ -28,6 +28,7 @@ import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.
 import { LogRetention } from './retention/log-retention.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
+import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer/producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer/producer-state.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import type { TimestampedOffset } from './read/record-time.ts';
@@ -47,6 +48,15 @@ export interface PartitionLogOptions {
   readonly recovered: RecoveredLog;
   readonly onClosed: () => void;
 }
+
+export interface LogStart {
+  /** The first appended batch may begin as low as this offset if it contains the log start offset. */
+  readonly firstBatchOffset?: Offset;
+  /** From `producersAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
+  readonly producers?: Uint8Array | undefined;
+}
+
+const MAX_PRODUCERS_AT_START = 1_000;
 
 export class PartitionLog {
   readonly name: string;
@@ -305,6 +315,15 @@ export class PartitionLog {
     return this.#state.producers.scheduledFrom(offset) as Offset | undefined;
   }
 
+  /**
+   * What the deleted records tell about the sequences of their producers, for a replica that starts at the log start offset. In the format of a
+   * snapshot, with at most 1,000 producers (143 KB). Undefined if there is nothing to tell.
+   */
+  producersAtStart(): Uint8Array | undefined {
+    const entries = this.#state.producers.sequencesAt(this.logStartOffset, MAX_PRODUCERS_AT_START);
+    return entries.length === 0 ? undefined : encodeProducerSnapshot(entries);
+  }
+
   /** The producer with the oldest open transaction; undefined if no transaction is open. */
   get oldestTransaction(): ProducerEntry | undefined {
     return this.#state.producers.oldestOpen;
@@ -349,11 +368,18 @@ export class PartitionLog {
   }
 
   /**
-   * Removes everything and restarts the log at `offset`. Used by a follower whose log end is below its leader's log start offset. The first
-   * appended batch may begin as low as `firstBatchOffset` if it contains `offset`.
+   * Removes everything and restarts the log at `offset`. Used by a follower whose log end is below its leader's log start offset.
    */
-  truncateFullyAndStartAt(offset: Offset, firstBatchOffset: Offset = offset): Promise<Offset> {
-    return this.#exclusively(() => truncateFully(this.#context, this.#state, offset, firstBatchOffset));
+  truncateFullyAndStartAt(
+    offset: Offset,
+    { firstBatchOffset = offset, producers }: LogStart = {},
+  ): Promise<Offset> {
+    return this.#exclusively(async () => {
+      await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
+      if (producers === undefined) return;
+      this.#state.producers.restore(decodeProducerSnapshot(producers) ?? []);
+      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
+    });
   }
 
   /**

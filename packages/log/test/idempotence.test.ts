@@ -9,7 +9,7 @@ import {
 } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
-import { append, batchOf, concat, NAME, openFolder, openLog, smallSegments, TOPIC_ID } from './story.ts';
+import { append, at, batchOf, concat, NAME, openFolder, openLog, smallSegments, TOPIC_ID } from './story.ts';
 
 const MAX_SEQUENCE = 2 ** 31 - 1;
 
@@ -274,5 +274,61 @@ describe('a producer snapshot file', () => {
     expect(outcome(send(reopened, 3))).to.equal('again 3-3');
     expect(outcome(send(reopened, 6))).to.equal('6-6');
     await again.folder.close();
+  });
+});
+
+describe('a replica that starts after deleted records', () => {
+  /** Producer 9 has only deleted records, at 0 to 3. Producer 8 has sequence 0 at offset 4, and 1 and 2 in a batch at 5. */
+  async function started(logStartOffset: number, firstBatchOffset = logStartOffset) {
+    const leaderWorld = await openFolder();
+    const leader = await openLog(leaderWorld);
+    send(leader, 0, { records: 2 });
+    send(leader, 2, { records: 2 });
+    send(leader, 0, { producerId: 8 });
+    send(leader, 1, { producerId: 8, records: 2 });
+    await leader.flush();
+    expect(leader.producersAtStart()).to.equal(undefined);
+    await leader.deleteRecordsBefore(at(logStartOffset));
+    const start = { firstBatchOffset: at(firstBatchOffset), producers: leader.producersAtStart() };
+    await leaderWorld.folder.close();
+    const world = await openFolder();
+    const log = await openLog(world);
+    await log.truncateFullyAndStartAt(at(logStartOffset), start);
+    return { world, log };
+  }
+
+  for (const isCrashed of [false, true]) {
+    it(`knows the sequences of their producers${isCrashed ? ' after a crash' : ''}`, async () => {
+      let { world, log } = await started(5);
+      if (isCrashed) {
+        world = await openFolder(world.disk.crash('nothing', new SimPrng(1)));
+        log = await openLog(world);
+      }
+      expect(outcome(send(log, 5))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
+      expect(outcome(send(log, 0, { records: 2 }))).to.equal('again 0-1');
+      expect(outcome(send(log, 1, { producerId: 8, records: 2 })), 'not copied yet').to.equal('5-6');
+      expect(outcome(send(log, 4))).to.equal('7-7');
+      await world.folder.close();
+    });
+  }
+
+  it('replays a batch that contains the offset of the last snapshot', async () => {
+    const { world, log } = await started(6, 5);
+    await log.checkpoint();
+    const copied = {
+      producerId: 8,
+      producerEpoch: 0,
+      baseSequence: 1,
+      records: 2,
+      baseOffset: 5,
+      leaderEpoch: 1,
+    };
+    expect(outcome(append(log, batchOf(copied), { origin: 'follower' }))).to.equal('5-6');
+    send(log, 4);
+    await log.flush();
+    await log.truncateTo(at(7));
+    expect(outcome(send(log, 3, { producerId: 8 }))).to.equal('7-7');
+    expect(outcome(send(log, 5))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
+    await world.folder.close();
   });
 });

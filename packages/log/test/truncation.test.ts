@@ -215,7 +215,7 @@ describe("a follower's append", () => {
         const follow = (...batches: Uint8Array[]): ReturnType<typeof append> =>
           append(log, concat(batches), { origin: 'follower' });
         expect(follow(inside())).to.include({ ok: false, error: 'OFFSET_OUT_OF_RANGE' });
-        await log.truncateFullyAndStartAt(at(12), at(10));
+        await log.truncateFullyAndStartAt(at(12), { firstBatchOffset: at(10) });
         expect([log.logStartOffset, log.nextOffset]).to.deep.equal([12, 12]);
         for (const wrong of [
           [batchOf({ baseOffset: 9, records: 5 })],

@@ -46,6 +46,8 @@ export interface OutOfRange {
   readonly type: 'outOfRange';
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
+  /** The state of producers at `logStartOffset`, encoded by the log. Added by whoever sends the response. */
+  readonly producers?: Uint8Array | undefined;
 }
 
 /**

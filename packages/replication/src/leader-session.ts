@@ -331,6 +331,7 @@ export class LeaderSession<P> {
     for (const { answer } of session.outbox) {
       if (bytes >= this.#options.maxMessageBytes || length >= MAX_MESSAGE_ENTRIES) break;
       if (answer.type === 'batches') bytes += answer.bytes.length;
+      else if (answer.type === 'outOfRange') bytes += answer.producers?.length ?? 0;
       length += 1;
     }
     const answers = session.outbox.splice(0, length);

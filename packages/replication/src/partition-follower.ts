@@ -50,8 +50,11 @@ export type FollowerStep =
   | { readonly type: 'wait'; readonly untilMs: number; readonly failure: Failure | undefined }
   /** Remove everything at and above `to`, and the epochs that begin there even if there are no records. Then call `truncated`. */
   | { readonly type: 'truncate'; readonly to: Offset; readonly losesCommitted: boolean }
-  /** Remove everything and restart the log at `to`. Then call `truncated`. */
-  | { readonly type: 'startAnew'; readonly to: Offset; readonly losesCommitted: boolean }
+  /** Remove everything and restart the log at `to`, with the leader's state of producers. Then call `truncated`. */
+  | ({ readonly type: 'startAnew'; readonly to: Offset; readonly losesCommitted: boolean } & Pick<
+      OutOfRange,
+      'producers'
+    >)
   /**
    * The log is empty and its start offset is inside the first received batch, as on the leader. Reset the log so that it begins with that
    * batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `askAgain`.
@@ -204,7 +207,11 @@ export class PartitionFollower {
     return APPEND;
   }
 
-  #outOfRange({ logStartOffset, logEndOffset }: OutOfRange, log: FollowerLog, nowMs: number): FollowerStep {
+  #outOfRange(
+    { logStartOffset, logEndOffset, producers }: OutOfRange,
+    log: FollowerLog,
+    nowMs: number,
+  ): FollowerStep {
     const { nextOffset } = log;
     // Either the leader has deleted everything up to the end of this log, or this log is empty and starts above the leader's end, at the
     // start offset of another leader.
@@ -213,7 +220,7 @@ export class PartitionFollower {
     if (!isBehind && !isBeyond) return this.#wait(nowMs, undefined);
     const losesCommitted = this.#highWatermark > logEndOffset;
     this.#begins(logStartOffset);
-    return { type: 'startAnew', to: logStartOffset, losesCommitted };
+    return { type: 'startAnew', to: logStartOffset, losesCommitted, producers };
   }
 
   #refused(why: Failure, nowMs: number): FollowerStep {

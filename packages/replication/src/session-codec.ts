@@ -68,7 +68,10 @@ const failureCodec: FieldCodec<Failure> = {
 };
 
 const divergingCodec = struct<Omit<Diverging, 'type'>>({ epoch, endOffset: offset });
-const outOfRangeCodec = struct<Omit<OutOfRange, 'type'>>({ logStartOffset: offset, logEndOffset: offset });
+const outOfRangeCodec = struct<Omit<OutOfRange, 'type' | 'producers'>>({
+  logStartOffset: offset,
+  logEndOffset: offset,
+});
 const refusedCodec = struct<Omit<Refused, 'type'>>({ failure: failureCodec });
 
 const answer: FieldCodec<SlotAnswer> = {
@@ -89,8 +92,9 @@ const answer: FieldCodec<SlotAnswer> = {
         divergingCodec.write(writer, value);
         break;
       case 'outOfRange':
-        writer.byte(4);
+        writer.byte(value.producers === undefined ? 4 : 6);
         outOfRangeCodec.write(writer, value);
+        if (value.producers !== undefined) byteString.write(writer, value.producers);
         break;
       case 'refused':
         writer.byte(5);
@@ -112,6 +116,8 @@ const answer: FieldCodec<SlotAnswer> = {
         return { type: 'outOfRange', ...outOfRangeCodec.read(reader) };
       case 5:
         return { type: 'refused', ...refusedCodec.read(reader) };
+      case 6:
+        return { type: 'outOfRange', ...outOfRangeCodec.read(reader), producers: byteString.read(reader) };
       default:
         throw new MalformedRecord('has a response of an unknown kind');
     }

@@ -33,7 +33,15 @@ const answer: fc.Arbitrary<SlotAnswer> = fc.oneof(
   }),
   fc.record({ type: fc.constant('progress' as const), highWatermark: offset, logStartOffset: offset }),
   fc.record({ type: fc.constant('diverging' as const), epoch, endOffset: offset }),
-  fc.record({ type: fc.constant('outOfRange' as const), logStartOffset: offset, logEndOffset: offset }),
+  fc.record(
+    {
+      type: fc.constant('outOfRange' as const),
+      logStartOffset: offset,
+      logEndOffset: offset,
+      producers: bytes,
+    },
+    { requiredKeys: ['type', 'logStartOffset', 'logEndOffset'] },
+  ),
   fc.record({
     type: fc.constant('refused' as const),
     failure: fc

@@ -232,6 +232,21 @@ export class ProducerState {
     if (newest !== undefined) entry.lastTimestamp = newest.timestamp;
   }
 
+  /**
+   * The sequences of producers at `offset`, as far as their remembered batches tell, for the `maxProducers` most recently active ones. Without
+   * their transactions: a transaction that has records from `offset` on begins with these.
+   */
+  sequencesAt(offset: number, maxProducers: number): ProducerEntry[] {
+    const found: ProducerEntry[] = [];
+    for (const entry of this.entries()) {
+      const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset);
+      const epoch = batches.at(-1)?.epoch;
+      if (epoch === undefined || entry.producerId === SCHEDULED_PRODUCER_ID) continue;
+      found.push({ ...entry, epoch, batches, currentTxnFirstOffset: -1, transactionEpoch: epoch });
+    }
+    return found.slice(-maxProducers);
+  }
+
   /** Replaces all entries by those of a snapshot. */
   restore(entries: Iterable<ProducerEntry>): void {
     this.clear();

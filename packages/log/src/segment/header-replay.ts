@@ -9,7 +9,7 @@ import type { SegmentList } from './segment-list.ts';
 
 export type HeaderVisitor = (bytes: Uint8Array, at: number, baseOffset: number, lastOffset: number) => void;
 
-/** Visits batches that begin at or above `from` and end below `to`. */
+/** Visits batches whose last offset is at or above `from` and below `to`. */
 export async function replayHeaders(
   context: LogContext,
   segments: SegmentList,
@@ -36,7 +36,7 @@ export async function replayHeaders(
           const baseOffset = batchBaseOffset(scanner.bytes, scanner.at);
           const lastOffset = batchLastOffset(scanner.bytes, scanner.at);
           if (lastOffset >= to) break;
-          if (baseOffset >= from) visit(scanner.bytes, scanner.at, baseOffset, lastOffset);
+          if (lastOffset >= from) visit(scanner.bytes, scanner.at, baseOffset, lastOffset);
         }
       }
       buffer = scanner.buffer;

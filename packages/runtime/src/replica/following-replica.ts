@@ -295,7 +295,9 @@ export class FollowingReplica {
         this.#cut(step.to, step.losesCommitted, () => log.truncateTo(step.to));
         return;
       case 'startAnew':
-        this.#cut(step.to, step.losesCommitted, () => log.truncateFullyAndStartAt(step.to));
+        this.#cut(step.to, step.losesCommitted, () =>
+          log.truncateFullyAndStartAt(step.to, { producers: step.producers }),
+        );
         return;
     }
   }
@@ -309,7 +311,8 @@ export class FollowingReplica {
   ): void {
     const { log } = this.#options;
     const { logStartOffset } = log;
-    const work = (): Promise<unknown> => log.truncateFullyAndStartAt(logStartOffset, firstBatchOffset);
+    const start = { firstBatchOffset, producers: log.producersAtStart() };
+    const work = (): Promise<unknown> => log.truncateFullyAndStartAt(logStartOffset, start);
     const cut = (): void => {
       this.#machine.truncated(log);
       if (this.#isOver) {

@@ -45,6 +45,7 @@ export interface ServedReplica {
   servedBy(session: LeaderFetchSession): void;
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
+  producersAtStart(): Uint8Array | undefined;
   read(offset: Offset, maxBytes: number): ReadResult | Promise<ReadResult>;
 }
 
@@ -192,7 +193,8 @@ export class LeaderFetchSession {
     if (decision.type === 'accepted') {
       this.#session.accept(subscription, replica, replica.standing);
       replica.servedBy(this);
-    } else this.#session.refuse(subscription, decision);
+    } else
+      this.#session.refuse(subscription, decision.type === 'outOfRange' ? outOfRange(replica) : decision);
   }
 
   /** Acknowledgements and log start offsets that arrive before the position is checked are stored with the subscription. */
@@ -275,10 +277,8 @@ export class LeaderFetchSession {
       this.#session.readDone(order, joinBytes(result.parts, result.sizeBytes), result.nextOffset);
       return;
     }
-    const { partition: replica } = order;
     if (result.error === 'OFFSET_OUT_OF_RANGE') {
-      const { logStartOffset, logEndOffset } = replica;
-      this.#readFailed(order, { type: 'outOfRange', logStartOffset, logEndOffset });
+      this.#readFailed(order, outOfRange(order.partition));
       return;
     }
     // Corrupt records are never sent.
@@ -321,4 +321,10 @@ export class LeaderFetchSession {
   get #now(): number {
     return this.#options.clock.monotonicMs();
   }
+}
+
+/** The follower will start at the log start offset. Without the producers of the deleted records, it would accept a gap in their sequences as leader. */
+function outOfRange(replica: ServedReplica): SlotEnd {
+  const { logStartOffset, logEndOffset } = replica;
+  return { type: 'outOfRange', logStartOffset, logEndOffset, producers: replica.producersAtStart() };
 }

@@ -195,6 +195,10 @@ export class LeadingReplica implements Proposer, Ticking {
     return decision;
   }
 
+  producersAtStart(): Uint8Array | undefined {
+    return this.#log.producersAtStart();
+  }
+
   followerAcknowledged(acknowledgement: Acknowledgement): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#act(() => this.#machine.followerAcknowledged(acknowledgement, nowMs));
