@@ -156,7 +156,10 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #fetch: FetchPath;
   readonly #tasks: PeriodicTask[] = [];
   readonly #isolationListeners = new Set<() => void>();
+  /** The last result of `isIsolated`. */
   #wasIsolated = false;
+  /** Whether `isIsolated` has returned different results since the last periodic check. */
+  #hasIsolationChanged = false;
   #unfollow: () => void = () => undefined;
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
@@ -196,7 +199,7 @@ export class ReplicaManager implements TransactionPartitions {
       proposals: this.#proposals,
       ticker: this.#ticker,
       quotas: this.#quotas,
-      isIsolated: options.isIsolated,
+      isIsolated: () => this.isIsolated,
       observer: options.observer,
       onError,
     };
@@ -354,7 +357,11 @@ export class ReplicaManager implements TransactionPartitions {
 
   /** Whether the controller has not answered this broker for a whole session timeout. The image may then be outdated. */
   get isIsolated(): boolean {
-    return this.#options.isIsolated();
+    const isIsolated = this.#options.isIsolated();
+    // The caller may keep this result. The next check must correct it, even if the state has changed back by then.
+    if (isIsolated !== this.#wasIsolated) this.#hasIsolationChanged = true;
+    this.#wasIsolated = isIsolated;
+    return isIsolated;
   }
 
   /** Calls the listener when the broker becomes isolated. Returns an unsubscribe function. */
@@ -498,9 +505,9 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   #lookIsolated(): Promise<void> {
-    const isIsolated = this.#options.isIsolated();
-    if (isIsolated !== this.#wasIsolated) {
-      this.#wasIsolated = isIsolated;
+    const { isIsolated } = this;
+    if (this.#hasIsolationChanged) {
+      this.#hasIsolationChanged = false;
       for (const { leading } of this.#hosted.all()) leading?.lookIsolated();
       if (isIsolated) for (const listener of [...this.#isolationListeners]) listener();
     }

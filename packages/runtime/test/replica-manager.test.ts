@@ -238,6 +238,31 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     // The first append was not reverted, and its outcome stays the same.
     expect(polling.outcome?.outcomes[0]).to.deep.include({ highWatermark: 1, nextOffset: 1 });
   });
+
+  it('commits its records after an isolation that began and ended between two checks', async () => {
+    await node.produce('t', batch('a'), 'leader');
+    await node.clock.advance(1_000);
+    // Without followers, no timeout or acknowledgement wakes the leader.
+    node.isIsolated = true;
+    node.change({ ...change(topicId, { isr: [1] }), replicas: [1 as BrokerId] } as MetadataRecord);
+    node.isIsolated = false;
+    const partition = node.replicas.partition('t', 0 as PartitionIndex)!;
+    expect(partition.highWatermark).to.equal(0);
+    await node.clock.advance(200);
+    expect(partition.highWatermark).to.equal(1);
+  });
+
+  it('notifies its listeners again if it reached the controller only between two checks', async () => {
+    await lose();
+    node.isIsolated = false;
+    expect(node.replicas.isIsolated).to.equal(false);
+    let calls = 0;
+    node.replicas.onIsolated(() => (calls += 1));
+    await lose();
+    expect(calls).to.equal(1);
+    await node.clock.advance(1_000);
+    expect(calls).to.equal(1);
+  });
 });
 
 describe('the end offset of a partition', () => {
