@@ -10,6 +10,7 @@ import {
   assignmentCommitted,
   assignmentNotStored,
   failParked,
+  prepareRebalance,
   renewDeadlines,
   resignGroup,
   tickGroup,
@@ -61,14 +62,18 @@ export class ClassicGroups {
   }
 
   /** Starts a session for each member. */
-  activate({ nowMs }: ShardTime): void {
-    for (const groupId of this.#metadata.latestOwners()) this.#startSessions(groupId as GroupId, nowMs);
+  activate(context: GroupContext): void {
+    for (const groupId of this.#metadata.latestOwners() as Iterable<GroupId>) {
+      this.startSessions(groupId, this.stored(groupId), context);
+    }
   }
 
-  #startSessions(groupId: GroupId, nowMs: number): void {
-    const stored = this.stored(groupId);
+  /** Continues a group from its record. Adds no records to the output. */
+  startSessions(groupId: GroupId, stored: StoredGroup | undefined, context: GroupContext): void {
     if (stored === undefined || stored.members.length === 0) return;
-    this.keep(ClassicGroup.fromStore(groupId, stored, nowMs));
+    const group = ClassicGroup.fromStore(groupId, stored, context.time.nowMs);
+    if (stored.leader === undefined) prepareRebalance(group, { type: 'groupDowngraded' }, context);
+    this.keep(group);
   }
 
   tick(context: GroupContext, maxRecords: number): void {
@@ -140,7 +145,8 @@ export class ClassicGroups {
         continue;
       }
       // If the group's deletion was not written, its stored members are valid again.
-      if (group === undefined && isActive) this.#startSessions(record.groupId, context.time.nowMs);
+      if (group === undefined && isActive)
+        this.startSessions(record.groupId, this.stored(record.groupId), context);
       if (record.value === undefined || group === undefined) continue;
       if (group.generation !== record.value.generation) continue;
       assignmentNotStored(group, failed, context);

@@ -34,6 +34,7 @@ export interface StoredGroup {
   readonly protocolType: string;
   readonly generation: Generation;
   readonly protocol: string | undefined;
+  /** Undefined if the group is empty, or has returned to the classic protocol and not rebalanced since then. */
   readonly leader: MemberId | undefined;
   /** When the group entered the stored state; -1 if unknown. */
   readonly stateTimestampMs: TimestampMs;

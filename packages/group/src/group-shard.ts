@@ -50,7 +50,7 @@ import { beginning, forgetTopic, hasReadPredecessor, type DeletedTopic } from '.
 import { checkRequest } from './request-check.ts';
 import { otherType } from './share/other-share-requests.ts';
 import type { UninitializedShares } from './share/shared-partitions.ts';
-import { failParked, prepareRebalance } from './rebalance.ts';
+import { failParked } from './rebalance.ts';
 
 export type FetchedOffset = TopicPartition & {
   readonly committed: CommittedOffset | undefined;
@@ -140,9 +140,10 @@ export class GroupShard implements Shard<GroupTypes> {
     );
     this.#serving = 'active';
     this.#awaitRefreshes(time);
-    this.#classic.activate(time);
+    const context = this.#context(time);
+    this.#classic.activate(context);
     this.#consumers.activate(time);
-    return this.#output(this.#context(time));
+    return this.#output(context);
   }
 
   handle(request: GroupRequest, time: ShardTime): GroupOutput {
@@ -226,9 +227,7 @@ export class GroupShard implements Shard<GroupTypes> {
       const record = downgradedGroup(consumers, this.#consumers.topics, context.time.timestampMs);
       this.#consumers.release(groupId, context);
       context.records.push(record);
-      const group = ClassicGroup.fromStore(groupId, record.value, context.time.nowMs);
-      prepareRebalance(group, { type: 'groupDowngraded' }, context);
-      this.#classic.keep(group);
+      this.#classic.startSessions(groupId, record.value, context);
     }
   }
 

@@ -93,7 +93,10 @@ export function upgradedGroup(
   return records;
 }
 
-/** The record of a group with the new protocol whose members all use the classic one. */
+/**
+ * The record of a group with the new protocol whose members all use the classic one. It has no leader, which tells every coordinator that
+ * the group must rebalance: the partitions of the member that has left have no owner.
+ */
 export function downgradedGroup(
   group: ConsumerGroup,
   topics: TopicDirectory,
@@ -111,7 +114,7 @@ export function downgradedGroup(
   const value = {
     ...{ protocolType: CONSUMER_PROTOCOL_TYPE, generation: generation as Generation, members },
     protocol: first?.classic?.protocols[0]?.name,
-    ...{ leader: members[0]?.memberId, stateTimestampMs: timestampMs },
+    ...{ leader: undefined, stateTimestampMs: timestampMs },
   };
   return { type: 'group', groupId: group.groupId, value };
 }

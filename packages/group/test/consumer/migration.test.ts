@@ -92,6 +92,14 @@ function classicGroup(story: ConsumerStory): ClassicMember {
   return member;
 }
 
+/** A stable group in which `old` has the classic protocol and partitions 0 and 1, and `new` has the rest. */
+function mixedGroup(story: ConsumerStory): ClassicMember {
+  const old = classicGroup(story);
+  story.beat('new', 0);
+  expect(old.sync(old.join())).to.deep.equal([0, 1]);
+  return old;
+}
+
 const typeOf = (story: ConsumerStory): string => {
   const listed = story.coordinator.shard.list();
   return listed.ok ? listed.groups.map(({ type, state }) => `${type} ${state}`).join() : listed.error;
@@ -115,6 +123,26 @@ describe('a group that changes its protocol', () => {
     expect(old.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
     expect(old.sync(old.join(), [['old', [0, 1, 2, 3]]])).to.deep.equal([0, 1, 2, 3]);
     expect(typeOf(story)).to.equal('classic Stable');
+  });
+
+  it('repeats the rebalance after its return to the classic protocol if the coordinator changes', () => {
+    const story = new ConsumerStory(orders, settings);
+    const old = mixedGroup(story);
+    story.beat('new', -1);
+    story.failOver();
+    expect(old.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
+    expect(old.sync(old.join(), [['old', [0, 1, 2, 3]]])).to.deep.equal([0, 1, 2, 3]);
+    story.failOver();
+    expect([old.heartbeat(), typeOf(story)]).to.deep.equal(['ok', 'classic Stable']);
+  });
+
+  it('continues that rebalance if the next change of the protocol cannot be written', () => {
+    const story = new ConsumerStory(orders, settings);
+    const old = mixedGroup(story);
+    story.beat('new', -1);
+    story.coordinator.nextFailure = 'NOT_ENOUGH_REPLICAS';
+    expect(story.told(story.beat('next', 0))).to.equal('COORDINATOR_NOT_AVAILABLE');
+    expect(old.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
   });
 
   it('takes only the partitions that move from a cooperative member', () => {
