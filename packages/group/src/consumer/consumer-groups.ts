@@ -238,7 +238,8 @@ export class ConsumerGroups {
   /** These records are not in the log. They may not have been replayed either. */
   writeFailed(records: readonly ConsumerRecord[], failed: Failure, context: GroupContext): void {
     for (const groupId of new Set(records.map((record) => record.groupId))) {
-      const live = this.#live.get(groupId);
+      // If these records were to remove the group, it is loaded again and needs its sessions.
+      const live = this.find(groupId);
       if (live === undefined) continue;
       this.#rebuild(groupId);
       const own = this.#context(live, context);

@@ -211,6 +211,22 @@ describe('a group that changes its protocol', () => {
     expect(typeOf(story)).to.equal('classic PreparingRebalance');
   });
 
+  it('still removes an expired member if the return to the classic protocol cannot be written', () => {
+    const story = new ConsumerStory(orders, settings);
+    const old = mixedGroup(story);
+    const wait = (seconds: number): void => {
+      for (let second = 0; second < seconds; second++) {
+        story.advance(1_000);
+        old.heartbeat();
+      }
+    };
+    story.coordinator.nextFailure = 'NOT_ENOUGH_REPLICAS';
+    wait(50);
+    expect([story.coordinator.nextFailure, typeOf(story)]).to.deep.equal([undefined, 'consumer Stable']);
+    wait(50);
+    expect(typeOf(story)).to.equal('classic PreparingRebalance');
+  });
+
   it('takes the protocol of the first member if it is empty', () => {
     const story = new ConsumerStory(orders, settings);
     story.beat('new', 0);
