@@ -69,12 +69,14 @@ export function upgradedGroup(
   const { groupId, generation: epoch } = group;
   const records: ConsumerRecord[] = [];
   const names = new Set<string>();
+  const taken = new Set<PartitionKey>();
   for (const [memberId, member] of group.members) {
     const subscribed = subscriptionIn(member.protocols);
     const assigned = decodeAssignment(member.assignment);
     if (isFailure(subscribed) || isFailure(assigned)) return undefined;
     for (const topic of subscribed.subscription.topics) names.add(topic);
     const partitions = keysOfPlaces(assigned.assignment.partitions, topics);
+    for (const partition of partitions) taken.add(partition);
     const owned = new Map([...partitions].map((partition) => [partition, epoch]));
     const of = { groupId, memberId };
     records.push(
@@ -87,10 +89,19 @@ export function upgradedGroup(
       },
     );
   }
-  const topicsHash = hashOfTopics(names, topics);
+  // The successor of a static member starts no epoch by itself. With a hash that does not match, it does.
+  const isSettled = group.state === 'Stable' && coversTopics(taken, names, topics);
+  const topicsHash = isSettled ? hashOfTopics(names, topics) : 0;
   records.push({ type: 'consumerGroup', groupId, value: { epoch, topicsHash } });
   records.push({ type: 'targetEpoch', groupId, value: { epoch, timestampMs: group.stateTimestampMs } });
   return records;
+}
+
+function coversTopics(partitions: PartitionSet, names: Iterable<string>, topics: TopicDirectory): boolean {
+  for (const { id, partitionCount } of [...names].flatMap((name) => topics.byName(name) ?? [])) {
+    for (let at = 0; at < partitionCount; at++) if (!partitions.has(partitionKey(id, at))) return false;
+  }
+  return true;
 }
 
 /**

@@ -100,6 +100,15 @@ function mixedGroup(story: ConsumerStory): ClassicMember {
   return old;
 }
 
+/** A stable classic group whose only member has the instance ID `one`. */
+function staticGroup(story: ConsumerStory): ClassicMember {
+  const member = new ClassicMember(story, 'old', 'one');
+  const joining = member.join();
+  member.memberId = 'old';
+  expect(member.sync(joining, [['old', [0, 1, 2, 3]]])).to.deep.equal([0, 1, 2, 3]);
+  return member;
+}
+
 const typeOf = (story: ConsumerStory): string => {
   const listed = story.coordinator.shard.list();
   return listed.ok ? listed.groups.map(({ type, state }) => `${type} ${state}`).join() : listed.error;
@@ -174,16 +183,30 @@ describe('a group that changes its protocol', () => {
 
   it('gives the partitions of a static member to its successor with the other protocol', () => {
     const story = new ConsumerStory(orders, settings);
-    const old = new ClassicMember(story, 'old', 'one');
-    const joining = old.join();
-    old.memberId = 'old';
-    expect(old.sync(joining, [['old', [0, 1, 2, 3]]])).to.deep.equal([0, 1, 2, 3]);
+    const old = staticGroup(story);
     // A static member with the classic protocol does not leave when it stops.
     const successor = story.beat('new', 0, { instance: 'one' });
     expect(story.told(successor)).to.equal('1: orders-0 orders-1 orders-2 orders-3');
     expect(old.heartbeat()).to.equal('UNKNOWN_MEMBER_ID');
     new ClassicMember(story, 'again', 'one').join();
     expect(typeOf(story)).to.equal('classic PreparingRebalance');
+  });
+
+  it('finishes a rebalance that the successor of a static member interrupts', () => {
+    const story = new ConsumerStory(orders, settings);
+    const old = staticGroup(story);
+    new ClassicMember(story, 'other').join();
+    expect(old.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
+    expect(story.told(story.beat('new', 0, { instance: 'one' }))).to.equal('2: orders-0 orders-1');
+  });
+
+  it('gives partitions without an owner to the successor of a static member', () => {
+    const story = new ConsumerStory(orders, settings);
+    staticGroup(story);
+    // The leader stops before it learns of the new partition.
+    story.setTopics({ orders: { partitions: 5 } });
+    const successor = story.beat('new', 0, { instance: 'one' });
+    expect(story.told(successor)).to.equal('2: orders-0 orders-1 orders-2 orders-3 orders-4');
   });
 
   it('does so only if group.consumer.migration.policy allows it', () => {
