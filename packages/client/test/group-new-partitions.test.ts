@@ -214,6 +214,48 @@ describe('a group with auto.offset.reset=latest', () => {
     expect(await values(one, 2)).to.deep.equal(['new 0', 'new 1']);
   });
 
+  for (const strategy of ['range', 'cooperative-sticky']) {
+    describe(`with members of both protocols (${strategy})`, () => {
+      const classic = { ...latest, 'partition.assignment.strategy': strategy };
+      const consumer = { ...latest, 'group.protocol': 'consumer' };
+      let other: Member;
+      beforeEach(async () => {
+        // This member makes the coordinator assign the partitions, and gets none of `orders`.
+        fixture.cluster.addTopic('other', 1);
+        other = story.member(consumer);
+        other.subscribe(['other']);
+        await story.pass(6000);
+      });
+
+      it('reads a new partition from the start in a classic member', async () => {
+        const one = story.member(classic);
+        one.subscribe(['orders']);
+        await story.pass(9000);
+        fixture.cluster.topic('orders').grow(3);
+        write('orders', 2, 'a');
+        fixture.cluster.announce();
+        await story.pass(9000);
+        expect(other.assignment).to.have.length(1);
+        expect(await one.position({ topic: 'orders', partition: 0 })).to.equal(2);
+        expect(await one.position({ topic: 'orders', partition: 2 })).to.equal(0);
+      });
+
+      it('reads a partition from the start that was added before a classic member restarted', async () => {
+        const one = story.member(classic);
+        one.subscribe(['orders']);
+        await story.pass(9000);
+        await one.close();
+        fixture.cluster.topic('orders').grow(3);
+        write('orders', 2, 'a');
+        fixture.cluster.announce();
+        const two = story.member(classic);
+        two.subscribe(['orders']);
+        await story.pass(9000);
+        expect(await two.position({ topic: 'orders', partition: 2 })).to.equal(0);
+      });
+    });
+  }
+
   it('skips existing records even if several members start at once', async () => {
     const members = [story.member(latest), story.member(latest)];
     for (const member of members) member.subscribe(['orders']);

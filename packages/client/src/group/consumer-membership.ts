@@ -268,8 +268,7 @@ export class ConsumerMembership implements GroupMembership {
     const added = without(target, owned);
     if (revoked.length > 0) await holder.revoke(revoked, signal);
     else if (added.length > 0) {
-      const isNew = await unlessAborted(this.#subscription.findNew(), signal);
-      const assigned = added.map((each) => (isNew(each) ? { ...each, isNew: true as const } : each));
+      const assigned = await unlessAborted(this.#subscription.markNew(added), signal);
       await holder.assign(assigned, this.#identity.generation);
     } else {
       await this.#quiet(signal);

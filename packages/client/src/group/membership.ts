@@ -73,6 +73,12 @@ export interface MembershipOptions {
   readonly onFailed: (error: TidemarkError) => void;
 }
 
+interface RoundResult {
+  readonly assigned: readonly AssignedPartition[];
+  /** False while other members use the new protocol (KIP-848). The coordinator then assigns the partitions. */
+  readonly hasLeader: boolean;
+}
+
 const LOST: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION']);
 
 export class Membership implements GroupMembership {
@@ -230,7 +236,7 @@ export class Membership implements GroupMembership {
     await this.#prepare(signal);
     const round = await this.#round(signal);
     const owned = holder.owned();
-    const added = without(round.assigned, owned);
+    let added = without(round.assigned, owned);
     const revoked = without(owned, round.assigned);
     this.#before = round.assigned;
     this.#beforeGeneration = this.#identity.generation;
@@ -240,6 +246,10 @@ export class Membership implements GroupMembership {
       if (settings.rebalancing === 'cooperative') {
         this.requestRejoin(`it has revoked ${revoked.map(nameOf).join(', ')}`);
       }
+    }
+    // Only a leader marks new partitions in the assignment.
+    if (!round.hasLeader && added.length > 0) {
+      added = await unlessAborted(this.#subscription.markNew(added), signal);
     }
     await holder.assign(added, this.#identity.generation);
   }
@@ -255,7 +265,7 @@ export class Membership implements GroupMembership {
     if (given.length > 0) await holder.revoke(given, signal);
   }
 
-  async #round(signal: AbortSignal): Promise<{ readonly assigned: readonly AssignedPartition[] }> {
+  async #round(signal: AbortSignal): Promise<RoundResult> {
     const { settings, calls, holder, onEvent } = this.#options;
     onEvent({ type: 'joining', reason: this.#rejoin ?? '' });
     this.#heartbeats.stop();
@@ -280,7 +290,7 @@ export class Membership implements GroupMembership {
       this.#identity = { memberId, generation };
       this.#heartbeats.start(this.#identity);
       onEvent({ type: 'joined', generation, memberId, protocol, isLeader: leader === memberId });
-      return { assigned: await round.sync(joined, signal) };
+      return { assigned: await round.sync(joined, signal), hasLeader: leader !== '' };
     } catch (error) {
       this.#rejoin ??= reason;
       throw error;

@@ -6,6 +6,7 @@
 import type { Clock, TidemarkError, Timer } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import { nameOf } from './assignment.ts';
+import type { AssignedPartition } from './assignment.ts';
 import { NewPartitions } from './new-partitions.ts';
 import type { CommittedByName } from './new-partitions.ts';
 import { RefusedTopics } from '../metadata/refused-topics.ts';
@@ -142,12 +143,12 @@ export class Subscription {
   }
 
   /**
-   * Returns whether a partition was created after the group started reading. Includes partitions of other members, because the committed offsets
-   * are only compared once.
+   * Marks the partitions that were created after the group started reading, in an assignment from the coordinator. Also looks at partitions of
+   * other members, because the committed offsets are only compared once.
    */
-  async findNew(): Promise<(partition: TopicPartition) => boolean> {
+  async markNew(added: readonly TopicPartition[]): Promise<readonly AssignedPartition[]> {
     const { directory, timeoutMs, committed } = this.#options;
-    if (committed === undefined) return () => false;
+    if (committed === undefined) return added;
     const topics = this.topics();
     directory.track(topics);
     await directory.refreshed(timeoutMs);
@@ -155,7 +156,7 @@ export class Subscription {
     // The coordinator may know a partition before the broker that this client has asked.
     const isUnknown = ({ topic, partition }: TopicPartition): boolean =>
       partition >= (directory.topic(topic)?.partitions.length ?? 0);
-    return (each) => news.has(nameOf(each)) || isUnknown(each);
+    return added.map((each) => (news.has(nameOf(each)) || isUnknown(each) ? { ...each, isNew: true } : each));
   }
 
   /** Another member is the leader and watches the topics. */
