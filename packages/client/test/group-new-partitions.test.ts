@@ -2,6 +2,7 @@
 // member gets them and when. Earlier records stay unread.
 import { expect } from 'chai';
 import { NewPartitions } from '../src/group/new-partitions.ts';
+import { Subscription } from '../src/group/subscription.ts';
 import { batchOf } from './batches.ts';
 import { numbered, rejection, startFixture } from './fixture.ts';
 import type { Fixture } from './fixture.ts';
@@ -11,6 +12,15 @@ import { quiet } from './test-clock.ts';
 
 /** With the new protocol, the coordinator detects new topics (see the tests of `group`). */
 const latest = { 'auto.offset.reset': 'latest', 'group.protocol': 'classic' };
+
+const topic = (name: string, count: number, id = name) => ({
+  name,
+  id,
+  partitions: Array.from({ length: count }, (_, partition) => ({
+    ...{ partition, leaderId: 1, leaderEpoch: 0 },
+    ...{ replicas: [1], inSyncReplicas: [1] },
+  })),
+});
 
 describe('a group with auto.offset.reset=latest', () => {
   let fixture: Fixture;
@@ -256,6 +266,27 @@ describe('a group with auto.offset.reset=latest', () => {
     });
   }
 
+  it('reads a new partition from the start if its metadata arrives while the member compares offsets', async () => {
+    let count = 2;
+    const orders = () => topic('orders', count);
+    const stop = () => undefined;
+    const subscription = new Subscription({
+      ...{ wanted: ['orders'], clock: fixture.clock, timeoutMs: 1000 },
+      ...{ onRefused: () => undefined, onChange: () => undefined },
+      directory: {
+        ...{ topics: [], topic: orders, topicError: () => undefined, track: () => false },
+        ...{ keepTopics: () => stop, onChange: () => stop, watchTopics: () => stop },
+        refreshed: () => Promise.resolve(),
+      },
+      committed: () => {
+        count = 3;
+        return Promise.resolve(new Map());
+      },
+    });
+    const assigned = await subscription.markNew([1, 2].map((partition) => ({ topic: 'orders', partition })));
+    expect(assigned.map(({ isNew }) => isNew)).to.deep.equal([undefined, true]);
+  });
+
   it('skips existing records even if several members start at once', async () => {
     const members = [story.member(latest), story.member(latest)];
     for (const member of members) member.subscribe(['orders']);
@@ -269,15 +300,6 @@ describe('a group with auto.offset.reset=latest', () => {
 });
 
 describe('NewPartitions', () => {
-  const topic = (name: string, count: number, id = name) => ({
-    name,
-    id,
-    partitions: Array.from({ length: count }, (_, partition) => ({
-      ...{ partition, leaderId: 1, leaderEpoch: 0 },
-      ...{ replicas: [1], inSyncReplicas: [1] },
-    })),
-  });
-
   it('returns partitions that were created after the leader subscribed', async () => {
     const news = new NewPartitions(undefined);
     news.see([topic('a', 1)]);

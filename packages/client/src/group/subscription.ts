@@ -152,11 +152,15 @@ export class Subscription {
     const topics = this.topics();
     directory.track(topics);
     await directory.refreshed(timeoutMs);
+    // The coordinator may know a partition before the broker that this client has asked. Check this first, because the partition may appear in
+    // the metadata while `among` waits for the offsets.
+    const unknown = new Set(
+      added.filter(({ topic, partition }) => partition >= (directory.topic(topic)?.partitions.length ?? 0)),
+    );
     const news = await this.#news.among(topics, this.#existing(topics));
-    // The coordinator may know a partition before the broker that this client has asked.
-    const isUnknown = ({ topic, partition }: TopicPartition): boolean =>
-      partition >= (directory.topic(topic)?.partitions.length ?? 0);
-    return added.map((each) => (news.has(nameOf(each)) || isUnknown(each) ? { ...each, isNew: true } : each));
+    return added.map((each) =>
+      unknown.has(each) || news.has(nameOf(each)) ? { ...each, isNew: true } : each,
+    );
   }
 
   /** Another member is the leader and watches the topics. */
