@@ -110,6 +110,24 @@ describe('the leader of a partition with a share group', () => {
     expect([first.text, second.text]).deep.equal(['3-3 #1', '4-4 #1']);
   });
 
+  it('reports an unknown outcome if it stops while it stores a release', async () => {
+    await node.took('x');
+    node.store(false);
+    const answers = (['release', 'accept'] as const).map((type, offset) =>
+      node.shares.acknowledge('g', 'x', at('t'), [
+        { firstOffset: offset, lastOffset: offset, types: [type] },
+      ]),
+    );
+    await node.clock.advance(10);
+    await node.restart();
+    const errors = (await Promise.all(answers)).map((failed) => failed?.error);
+    expect(errors).deep.equal(['REQUEST_TIMED_OUT', 'NOT_LEADER_OR_FOLLOWER']);
+    node.store(true);
+    await node.clock.advance(1_000);
+    // A repeated release would end this delivery, because it has the same count.
+    expect(await node.took('x')).equal('0-0 #1');
+  });
+
   it('ends waits when it loses the leadership, and continues from the stored state when it leads again', async () => {
     await node.took('x');
     const taking = node.take('y', { maxWaitMs: 60_000 });

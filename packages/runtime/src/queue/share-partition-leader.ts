@@ -176,7 +176,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed;
   }
 
-  /** Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. */
+  /**
+   * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
+   * REQUEST_TIMED_OUT leaves the outcome unknown.
+   */
   async acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],
@@ -185,7 +188,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (refused !== undefined) return refused;
     const failed = this.#records!.acknowledge(member, acknowledgements, this.#time);
     this.#changed();
-    return failed ?? this.#stored();
+    if (failed !== undefined) return failed;
+    const unstored = await this.#stored();
+    if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
+      return unstored;
+    // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
+    // next delivery to the same member, which has the same delivery count.
+    return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
   }
 
   /**

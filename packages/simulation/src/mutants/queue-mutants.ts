@@ -13,8 +13,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'runtime/dist/queue/share-partition-leader.js',
-    find: 'return failed ?? this.#stored();',
-    replace: 'void this.#stored(); return failed;',
+    find: 'const unstored = await this.#stored();',
+    replace: 'void this.#stored(); const unstored = undefined;',
     expected: ['finished-record-delivered'],
   },
   {
