@@ -52,6 +52,17 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.took('y')).equal('2-2 #1');
   });
 
+  it('neither sends nor counts a delivery if the member leaves while it is stored', async () => {
+    expect(await node.took('x', 1)).equal('0-1 #1');
+    node.store(false);
+    const taking = node.take('x');
+    await node.clock.advance(10);
+    node.shares.memberGone('g', 'x');
+    node.store(true);
+    await node.clock.advance(1_000);
+    expect([taking.text, await node.took('y')]).deep.equal(['', '0-1 #2, 2-2 #1']);
+  });
+
   it('counts the attempts before a crash, after which the members keep their records', async () => {
     expect(await node.took('x')).equal('0-2 #1');
     expect(await node.accept('x', 1)).equal('ok');

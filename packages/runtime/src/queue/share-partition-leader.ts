@@ -97,6 +97,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   #deadLetters: PendingDeadLetters | undefined;
   /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
   readonly #members = new Set<string>();
+  /** Deliveries that are not stored yet, with their members. */
+  readonly #unconfirmed = new Map<Delivery, string>();
   #ended: Failure | undefined;
   /** Members read one after the other, so that no two of them read the same records. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -167,10 +169,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     return read;
   }
 
-  /** Resolves with the delivery when it is stored. */
+  /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
   async confirm(member: string, delivery: Delivery): Promise<Delivery | Failure> {
     if (delivery.acquired.length === 0) return delivery;
     const failed = await this.#stored();
+    if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
     if (failed === undefined) return delivery;
     this.takeBack(member, delivery.acquired);
     return failed;
@@ -234,9 +237,14 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#unlocked();
   }
 
-  /** The member has gone. Others get its records at once. */
+  /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
   memberGone(member: string): void {
     this.#members.delete(member);
+    for (const [delivery, receiver] of this.#unconfirmed) {
+      if (receiver !== member) continue;
+      this.#unconfirmed.delete(delivery);
+      this.#records!.takeBack(member, delivery.acquired);
+    }
     this.#records?.memberGone(member);
     this.#unlocked();
   }
@@ -396,7 +404,9 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (acquired.length > 0) {
         const parts = bytesOf(batches, acquired);
         const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0);
-        return { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
+        const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
+        this.#unconfirmed.set(delivery, member);
+        return delivery;
       }
       // The next leader continues here. No response depends on it.
       if (records.settings.inspection !== undefined) void this.#stored();
