@@ -250,8 +250,10 @@ export class SharePartition {
 
   /** Undoes deliveries that the member has not received, as far as it still holds the records. They are not counted. */
   takeBack(member: string, ranges: readonly AcquiredRange[]): void {
-    for (const { firstOffset, lastOffset } of ranges) {
+    for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
       this.#eachRun(firstOffset, lastOffset, (run) => {
+        // The lock may have expired, and another request of the member may have received the records since.
+        if (run.count !== deliveryCount) return;
         if (run.state === ACQUIRED && this.#holds.get(run.hold).member === member) this.#release(run);
       });
     }

@@ -223,6 +223,15 @@ describe('a share partition', () => {
     expect(scene.partition.status.locked).equal(10);
   });
 
+  it('does not take back a later delivery to the same member', () => {
+    const scene = new Scene();
+    scene.fetch('a');
+    scene.partition.tick({ nowMs: scene.partition.nextDeadlineMs });
+    expect(scene.fetch('a')).equal('0-9 #2');
+    scene.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
+    expect(scene.partition.status.locked).equal(10);
+  });
+
   it('stores deliveries and locks, so that another leader continues with them', () => {
     const scene = new Scene({ retryDelayMs: () => 1_000 });
     scene.fetch('a');
