@@ -38,6 +38,8 @@ interface Job {
   /** A member asked to reject it. */
   isRejected: boolean;
   hasDeadLetter: boolean;
+  /** A later record with the same key was delivered although no member had finished this one. So its deliveries must have been exhausted. */
+  overtaken: { readonly by: string; readonly atMs: number } | undefined;
 }
 
 export interface QueueHistoryOptions {
@@ -119,7 +121,10 @@ export class QueueHistory implements RequestObserver {
   /** A record that is neither accepted nor has a dead letter. */
   get missing(): string | undefined {
     for (const { value, job } of this.#values.values()) {
-      if (job.hasDeadLetter || job.isAccepted || job.acceptances > 0) continue;
+      if (job.hasDeadLetter) continue;
+      if (job.overtaken !== undefined)
+        return `a dead letter of ${job.name}, which ${job.overtaken.by} has overtaken`;
+      if (job.isAccepted || job.acceptances > 0) continue;
       const state = job.isRejected ? 'rejected' : 'not accepted';
       return `job ${value} at ${job.name}: ${state}, ${sum(job.deliveries)} deliveries, no dead letter`;
     }
@@ -132,7 +137,13 @@ export class QueueHistory implements RequestObserver {
     if (job === undefined) {
       job = {
         ...{ name, deliveries: [], releases: 0, lock: undefined, finishedMs: undefined },
-        ...{ isAccepted: false, acceptances: 0, isRejected: false, hasDeadLetter: false },
+        ...{
+          isAccepted: false,
+          acceptances: 0,
+          isRejected: false,
+          hasDeadLetter: false,
+          overtaken: undefined,
+        },
       };
       this.#jobs.set(name, job);
     }
@@ -152,7 +163,8 @@ export class QueueHistory implements RequestObserver {
         for (let offset = firstOffset; offset <= lastOffset; offset++) {
           const job = this.#job(partition, offset);
           this.#checkDelivery(job, lock, askedMs);
-          this.#checkOrder(partition, offset, job);
+          this.#checkOrder(job, askedMs + waitedMs * FAST);
+          this.#overtake(partition, offset, job);
           this.deliveries += 1;
           job.lock = { ...lock };
         }
@@ -180,20 +192,25 @@ export class QueueHistory implements RequestObserver {
     }
   }
 
-  /** Earlier records with the same key must be finished. */
-  #checkOrder(partition: number, offset: number, job: Job): void {
-    const { isOrdered, keyOf, deliveryLimit, report } = this.#options;
+  /**
+   * Earlier records with the same key must be finished. Responses do not show whether the deliveries of one are exhausted: each leader that fails
+   * after it has stored a delivery uses one up without a response. So `#checkOrder` and `missing` decide later.
+   */
+  #overtake(partition: number, offset: number, job: Job): void {
+    const { isOrdered, keyOf, nowMs } = this.#options;
     const value = this.#values.get(job.name)?.value;
     if (!isOrdered || value === undefined) return;
     for (const earlier of this.#keys.get(`${partition} ${keyOf(value)}`)!) {
-      const { isAccepted, acceptances, isRejected, hasDeadLetter, deliveries } = earlier.job;
-      // The response to the last delivery may not have been sent.
-      const isExhausted = deliveries.length >= deliveryLimit;
-      const isFinished = isAccepted || acceptances > 0 || isRejected || hasDeadLetter || isExhausted;
-      if (earlier.offset >= offset || isFinished) continue;
-      report('key-order', `${job.name} was delivered before ${earlier.job.name}, which has the same key`);
-      return;
+      const { isAccepted, acceptances, isRejected, hasDeadLetter } = earlier.job;
+      const isFinished = isAccepted || acceptances > 0 || isRejected || hasDeadLetter;
+      if (earlier.offset < offset && !isFinished) earlier.job.overtaken ??= { by: job.name, atMs: nowMs() };
     }
+  }
+
+  /** A member has held the record at `heldMs` or later. */
+  #checkOrder({ name, overtaken }: Job, heldMs: number): void {
+    if (overtaken === undefined || heldMs <= overtaken.atMs) return;
+    this.#options.report('key-order', `${overtaken.by} was delivered before ${name}, which has the same key`);
   }
 
   #asked({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
@@ -223,6 +240,7 @@ export class QueueHistory implements RequestObserver {
           if (isAccepted && REFUSED.has(failed.name)) job.acceptances -= 1;
           return;
         }
+        this.#checkOrder(job, askedMs);
         if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW' && holds(job.lock, memberId, deliveryCount)) {
           job.lock.untilMs = askedMs + lockDurationMs * FAST;
         }

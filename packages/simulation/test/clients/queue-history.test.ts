@@ -1,0 +1,81 @@
+import { expect } from 'chai';
+import { type Receipt } from '@tidemark/client';
+import { QueueHistory } from '../../src/clients/queue-history.ts';
+import { type ServingBroker } from '../../src/cluster/nodes/simulated-node.ts';
+
+describe('QueueHistory with two records of the same key', () => {
+  const found: string[] = [];
+  const address = { topic: 'jobs', partition: 0 };
+  let history: QueueHistory;
+  let nowMs = 0;
+
+  /** Returns a function that sends the response. Each step takes longer than a lock. */
+  function ask(method: string, request: object, answer: object): () => void {
+    nowMs += 2_000;
+    const answered = history.arrived({} as ServingBroker, `/${method}`, { memberId: 'a', ...request })!;
+    return () => {
+      nowMs += 2_000;
+      answered({ lockDurationMs: 1_000, waitedMs: 0, ...answer });
+    };
+  }
+
+  function fetch(offset: number, deliveryCount: number): () => void {
+    const acquired = [{ firstOffset: offset, lastOffset: offset, deliveryCount }];
+    return ask('ShareFetch', {}, { results: [{ ...address, acquired }] });
+  }
+
+  function say(type: string, offset: number, deliveryCount: number, error?: string): void {
+    const types = [`SHARE_ACKNOWLEDGE_TYPE_${type}`];
+    const acknowledgements = [{ firstOffset: offset, lastOffset: offset, types, deliveryCount }];
+    const results = [{ error: error === undefined ? null : { name: error } }];
+    ask('ShareAcknowledge', { partitions: [{ ...address, acknowledgements }] }, { results })();
+  }
+
+  beforeEach(() => {
+    found.length = 0;
+    history = new QueueHistory({
+      ...{ topic: 'jobs', groupId: 'g', deliveryLimit: 4, isOrdered: true, keyOf: () => 'key' },
+      report: (checker) => void found.push(checker),
+      nowMs: () => nowMs,
+    });
+    for (const offset of [0, 1]) history.acknowledge(`job ${offset}`, { ...address, offset } as Receipt);
+  });
+
+  it('accepts that the first one has used up its deliveries in responses that were never sent', () => {
+    fetch(0, 1)();
+    fetch(1, 1)();
+    say('ACCEPT', 1, 1);
+    history.died(0, 0, 'job 0');
+    expect([found, history.missing]).deep.equal([[], undefined]);
+  });
+
+  it('requires a dead letter for the first one then', () => {
+    fetch(0, 1)();
+    fetch(1, 1)();
+    say('ACCEPT', 1, 1);
+    say('ACCEPT', 0, 1, 'REQUEST_TIMED_OUT');
+    expect(history.missing).contain('jobs-0@0');
+  });
+
+  it('reports the first one if it is delivered after the second, also for the last time', () => {
+    fetch(0, 3)();
+    fetch(1, 1)();
+    fetch(0, 4)();
+    expect(found).deep.equal(['key-order']);
+  });
+
+  it('reports the first one if a member still holds it after the second was delivered', () => {
+    fetch(0, 4)();
+    fetch(1, 1)();
+    say('FAIL', 0, 4);
+    expect(found).deep.equal(['key-order']);
+  });
+
+  it('accepts a late response with the first one, whose lock has expired', () => {
+    const send = fetch(0, 4);
+    fetch(1, 1)();
+    send();
+    say('ACCEPT', 0, 4, 'INVALID_RECORD_STATE');
+    expect(found).deep.equal([]);
+  });
+});
