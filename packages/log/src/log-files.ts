@@ -94,10 +94,12 @@ export class LogFiles {
     await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
   }
 
-  /** Captures the current producer state for a `checkpoint` after the log is synced up to here. */
-  captureProducers(): { readonly offset: number; readonly bytes: Uint8Array } {
-    const { nextOffset, producers } = this.#state;
-    return { offset: nextOffset, bytes: encodeProducerSnapshot(producers.entries()) };
+  /** Captures the current producer state for a `checkpoint` after the log is synced up to here, and the recovery point after it. */
+  capture(): { readonly offset: number; readonly bytes: Uint8Array; readonly recoveryPoint: number } {
+    const { nextOffset, producers, segments } = this.#state;
+    // The first batch of an empty log may begin below its end. If that batch is torn, recovery must not take it for synced.
+    const recoveryPoint = segments.sizeBytes === 0 ? segments.active.baseOffset : nextOffset;
+    return { offset: nextOffset, bytes: encodeProducerSnapshot(producers.entries()), recoveryPoint };
   }
 
   async saveEpochs(): Promise<void> {

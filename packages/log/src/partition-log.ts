@@ -458,7 +458,7 @@ export class PartitionLog {
   async checkpoint(): Promise<void> {
     await this.#maintain(async () => {
       if (this.#context.offline !== undefined || this.#admission.isClosed) return;
-      const { offset, bytes } = this.#files.captureProducers();
+      const { offset, bytes, recoveryPoint } = this.#files.capture();
       try {
         await this.#sync.through(offset);
       } catch (error) {
@@ -467,7 +467,7 @@ export class PartitionLog {
         return;
       }
       const done = await this.#files.attempt('The checkpoint', () => this.#files.checkpoint(offset, bytes));
-      if (done) this.#context.raiseRecoveryPoint(this.name, offset);
+      if (done) this.#context.raiseRecoveryPoint(this.name, recoveryPoint);
     });
   }
 
@@ -511,11 +511,11 @@ export class PartitionLog {
   }
 
   async #settle(): Promise<void> {
-    const { offset, bytes } = this.#files.captureProducers();
+    const { offset, bytes, recoveryPoint } = this.#files.capture();
     await this.#sync.through(offset);
     this.#state.segments.active.finishTimeIndex();
     await this.#files.checkpoint(offset, bytes);
-    this.#context.raiseRecoveryPoint(this.name, offset);
+    this.#context.raiseRecoveryPoint(this.name, recoveryPoint);
   }
 
   #maintain<T>(work: () => Promise<T>): Promise<T> {

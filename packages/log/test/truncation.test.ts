@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { SimPrng } from '@tidemark/simulation';
+import { crashModes, SimPrng, type SimDisk } from '@tidemark/simulation';
 import {
   append,
   appended,
@@ -201,6 +201,28 @@ describe("a follower's append", () => {
       baseOffset: 5,
     });
     expect(log.nextOffset).to.equal(6);
+    await world.folder.close();
+  });
+
+  it('cuts off a torn first batch that starts below the log start offset, also after a checkpoint', async () => {
+    const world = await openFolder();
+    const log = await openLog(world);
+    await log.truncateFullyAndStartAt(at(12), { firstBatchOffset: at(10) });
+    await world.folder.checkpoint();
+    const crashed: SimDisk[] = [];
+    const stop = world.disk.observe(() => {
+      for (const mode of crashModes) crashed.push(world.disk.fork(mode, new SimPrng(crashed.length)));
+    });
+    append(log, batchOf({ baseOffset: 10, records: 5, valueBytes: 2_000, leaderEpoch: 4 }), {
+      origin: 'follower',
+    });
+    await log.flush();
+    stop();
+    for (const disk of crashed) {
+      const again = await openFolder(disk);
+      expect((await openLog(again)).nextOffset).to.be.oneOf([12, 15]);
+      await again.folder.close();
+    }
     await world.folder.close();
   });
 
