@@ -9,7 +9,19 @@ import {
 } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
-import { append, at, batchOf, concat, NAME, openFolder, openLog, smallSegments, TOPIC_ID } from './story.ts';
+import {
+  append,
+  at,
+  batchOf,
+  concat,
+  NAME,
+  openFolder,
+  openLog,
+  smallSegments,
+  TOPIC_ID,
+  type World,
+} from './story.ts';
+import { mark } from './transaction-story.ts';
 
 const MAX_SEQUENCE = 2 ** 31 - 1;
 
@@ -311,6 +323,42 @@ describe('a replica that starts after deleted records', () => {
       await world.folder.close();
     });
   }
+
+  async function copyOf(leader: PartitionLog): Promise<{ world: World; log: PartitionLog }> {
+    const world = await openFolder();
+    const log = await openLog(world);
+    await log.truncateFullyAndStartAt(leader.logStartOffset, { producers: leader.producersAtStart() });
+    return { world, log };
+  }
+
+  it('knows an epoch that a deleted marker has raised', async () => {
+    const leaderWorld = await openFolder();
+    const leader = await openLog(leaderWorld);
+    append(leader, batchOf({ producerId: 9, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
+    mark(leader, { producerId: 9, producerEpoch: 1 });
+    await leader.flush();
+    await leader.deleteRecordsBefore(at(2));
+    const { world, log } = await copyOf(leader);
+    expect(outcome(send(log, 1))).to.equal('INVALID_PRODUCER_EPOCH');
+    expect(outcome(send(log, 1, { epoch: 1 }))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
+    expect(outcome(send(log, 0, { epoch: 1 }))).to.equal('2-2');
+    await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
+  });
+
+  it('gets at most 1,000 producers, first those that have no records left', async () => {
+    const leaderWorld = await openFolder();
+    const leader = await openLog(leaderWorld);
+    send(leader, 0);
+    for (const sequence of [0, 1]) {
+      for (let producerId = 100; producerId < 1_100; producerId++) send(leader, sequence, { producerId });
+    }
+    await leader.flush();
+    await leader.deleteRecordsBefore(at(1_001));
+    const { world, log } = await copyOf(leader);
+    expect(log.producers).to.have.length(1_000);
+    expect(outcome(send(log, 2))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
+    await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
+  });
 
   it('replays a batch that contains the offset of the last snapshot', async () => {
     const { world, log } = await started(6, 5);

@@ -233,18 +233,22 @@ export class ProducerState {
   }
 
   /**
-   * The sequences of producers at `offset`, as far as their remembered batches tell, for the `maxProducers` most recently active ones. Without
-   * their transactions: a transaction that has records from `offset` on begins with these.
+   * The epochs and sequences of up to `maxProducers` producers at `offset`, as far as their remembered batches tell. Prefers those without a batch
+   * from `offset` on, and then the most recently active ones. Without transactions: one that has records from `offset` on begins with these.
    */
   sequencesAt(offset: number, maxProducers: number): ProducerEntry[] {
-    const found: ProducerEntry[] = [];
+    const continued: ProducerEntry[] = [];
+    const ended: ProducerEntry[] = [];
     for (const entry of this.entries()) {
       const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset);
-      const epoch = batches.at(-1)?.epoch;
+      const hasEnded = batches.length === entry.batches.length;
+      // A marker may have raised the epoch after the last batch.
+      const epoch = hasEnded ? entry.epoch : batches.at(-1)?.epoch;
       if (epoch === undefined || entry.producerId === SCHEDULED_PRODUCER_ID) continue;
-      found.push({ ...entry, epoch, batches, currentTxnFirstOffset: -1, transactionEpoch: epoch });
+      const found = { ...entry, epoch, batches, currentTxnFirstOffset: -1, transactionEpoch: epoch };
+      (hasEnded ? ended : continued).push(found);
     }
-    return found.slice(-maxProducers);
+    return [...continued, ...ended].slice(-maxProducers);
   }
 
   /** Replaces all entries by those of a snapshot. */
