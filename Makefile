@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 
 node_modules/.package-lock.json: package-lock.json .npmrc
@@ -125,6 +125,10 @@ chaos-transactions: build
 # Lets 100 workers process JOBS jobs of a share group, while KILLS of them are killed or frozen.
 chaos-queue: build
 	node --import=tsx --conditions=@tidemark/source test/chaos/queue/main.ts --jobs $(or $(JOBS),10000) --kills $(or $(KILLS),0) $(ARGS)
+
+# Lets JOBS jobs of a share group wait for their next attempt, then kills a leader. Prints memory and failover time.
+chaos-waiting: build
+	node --import=tsx --conditions=@tidemark/source test/chaos/queue/waiting.ts --jobs $(or $(JOBS),10000000)
 
 # Kills brokers while a Kafka Streams application counts words exactly once, KILLS times. Needs Java with Maven.
 chaos-streams: build
