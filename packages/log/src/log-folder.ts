@@ -99,6 +99,8 @@ export class LogFolder {
     await disk.makeDirectory(directory);
     const lock = await disk.lockDirectory(directory);
     try {
+      // A killed process may have replaced files without syncing their names. What is read here counts as durable.
+      await disk.syncDirectory(directory);
       const damaged: string[] = [];
       const checkpoints = await FolderCheckpoints.load(disk, directory, (path) => {
         damaged.push(path);

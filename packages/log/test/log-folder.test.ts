@@ -301,6 +301,20 @@ describe('a log folder', () => {
     }
   });
 
+  it('does not lose a log start offset that a killed process had written but not synced', async () => {
+    const first = await openFolder();
+    const log = await openLog(first);
+    await appended(log, { records: 3 });
+    await log.flush();
+    first.disk.inject({ operation: 'syncDirectory', path: (path) => path === 'data', error: 'EIO' });
+    await failureOf(log.deleteRecordsBefore(2 as Offset));
+    const second = await openFolder(first.disk.passOn());
+    expect((await openLog(second)).durableLogStartOffset).to.equal(2);
+    const third = await openFolder(second.disk.crash('nothing', new SimPrng(1)));
+    expect((await openLog(third)).logStartOffset).to.equal(2);
+    await third.folder.close();
+  });
+
   it('keeps running if a checkpoint fails because the disk is full', async () => {
     const world = await openFolder();
     const log = await openLog(world);
