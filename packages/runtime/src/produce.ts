@@ -25,6 +25,7 @@ import type {
 } from './requests.ts';
 import { withoutScheduled, type ProducedBatches } from './schedule/scheduled-batches.ts';
 import type { TransactionJoins } from './transaction-joins.ts';
+import type { AppendedRange } from './schedule/append-times.ts';
 
 export interface ProduceLimits {
   /** Maximum decompressed size of a batch, in bytes. Limits the cost of validating a compressed batch. */
@@ -53,8 +54,8 @@ type Attempted = Attempt | ProduceOutcome;
 
 const NOTHING = Promise.resolve();
 
-/** Called right after scheduled records were appended, with the end of the append. */
-export type ScheduledListener = (partition: Partition, endOffset: Offset) => void;
+/** Called right after scheduled records were appended. Not for a repeated batch. The write may still fail. */
+export type ScheduledListener = (partition: Partition, range: AppendedRange) => void;
 
 export class ProducePath {
   readonly #find: (address: PartitionAddress) => Partition | Failure;
@@ -176,7 +177,12 @@ export class ProducePath {
     const startedMs = this.#clock.monotonicMs();
     const appended = partition.append(bytes, batches);
     if (!appended.ok) return outcomeOf(partition, appended);
-    if (shift !== undefined) this.onScheduled?.(partition, endOf(appended.lastOffset));
+    if (shift !== undefined && !appended.duplicate) {
+      this.onScheduled?.(partition, {
+        baseOffset: appended.baseOffset,
+        endOffset: endOf(appended.lastOffset),
+      });
+    }
     const attempt = { partition, appended, shift, acknowledged: acknowledgement(partition, appended, acks) };
     if (!appended.duplicate) {
       const records = appended.lastOffset - appended.baseOffset + 1;

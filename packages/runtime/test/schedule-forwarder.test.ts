@@ -35,7 +35,7 @@ describe('sending scheduled records to __schedules', () => {
         throw cause;
       },
     });
-    node.replicas.onScheduled((partition, endOffset) => forwarder.appended(partition, endOffset));
+    node.replicas.onScheduled((partition, range) => forwarder.appended(partition, range));
     await node.createTopic('t');
   });
   afterEach(async () => {
@@ -76,6 +76,21 @@ describe('sending scheduled records to __schedules', () => {
     const { sentAtMs, records } = sent.at(-1)!;
     const [first, second] = records.map(({ dueMs }) => dueMs - sentAtMs);
     expect(second! - first!, 'the second record was appended 600 ms later').to.be.closeTo(600, 5);
+  });
+
+  it('does not count a delay from a failed append at the same offset', async () => {
+    const sent: Request[] = [];
+    ask = (_, request) => {
+      sent.push(request);
+      return Promise.resolve({ accepted: { leaderEpoch: -1, offset: -1 } });
+    };
+    node.disk.inject({ error: 'ENOSPC', operation: 'write', path: (path) => path.includes('t-0/0') });
+    expect((await node.produce('t', later())).failure?.error).to.equal('KAFKA_STORAGE_ERROR');
+    await node.clock.advance(5_000);
+    expect((await node.produce('t', later())).failure).to.equal(undefined);
+    await node.clock.advance(100);
+    const { sentAtMs, records } = sent.at(-1)!;
+    expect(records[0]!.dueMs - sentAtMs).to.be.closeTo(1_000, 50);
   });
 
   it('reports records that were deleted before', async () => {

@@ -274,7 +274,7 @@ export function scheduleParts(
   const limits = { codecs, maxInflatedBytes: config.get('max.inflated.batch.bytes') };
   const scheduleForwarder = new ScheduleForwarder({ clock, limits, schedules, onError, onFatal });
   replicas.followLeaderships(scheduleForwarder);
-  replicas.onScheduled((partition, endOffset) => scheduleForwarder.appended(partition, endOffset));
+  replicas.onScheduled((partition, range) => scheduleForwarder.appended(partition, range));
   return { schedules, scheduleCoordinator, scheduleForwarder };
 }
 

@@ -2,6 +2,11 @@
 
 import type { Offset } from '@tidemark/core';
 
+export interface AppendedRange {
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+}
+
 interface Append {
   /** The end of the log after the append. */
   readonly endOffset: Offset;
@@ -15,12 +20,12 @@ export class AppendTimes {
   #appends: Append[] = [];
 
   /**
-   * Everything new below `endOffset` was appended at `atMs`, or by another leader if that is -Infinity. While too many appends are remembered,
+   * The range was appended at `atMs`, or by another leader if that is -Infinity. While too many appends are remembered,
    * some count as later than they were.
    */
-  add(endOffset: Offset, atMs: number): void {
-    // A repeated batch is not new.
-    if (endOffset <= (this.#appends.at(-1)?.endOffset ?? 0)) return;
+  add({ baseOffset, endOffset }: AppendedRange, atMs: number): void {
+    // The offsets of a failed write are used again.
+    while ((this.#appends.at(-1)?.endOffset ?? 0) > baseOffset) this.#appends.pop();
     this.#appends.push({ endOffset, atMs });
     if (this.#appends.length > MAX_APPENDS) this.#appends = this.#appends.filter((_, at) => at % 2 === 0);
   }

@@ -16,7 +16,7 @@ import { batchesIn, readPartition } from '../partition-read.ts';
 import type { Partition } from '../partition.ts';
 import { Pauses, retried } from '../pauses.ts';
 import type { FetchOutcome } from '../requests.ts';
-import { AppendTimes } from './append-times.ts';
+import { AppendTimes, type AppendedRange } from './append-times.ts';
 import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
 import type { CallAnswer, SentRecord } from './schedule-messages.ts';
 
@@ -62,8 +62,8 @@ export class ForwardedPartition implements PartitionWatcher {
   }
 
   /** Called after each append of scheduled records, and when this broker becomes the leader of a log with some. See `AppendTimes.add`. */
-  wake(endOffset: Offset, appendedAtMs: number): void {
-    this.#appends.add(endOffset, appendedAtMs);
+  wake(range: AppendedRange, appendedAtMs: number): void {
+    this.#appends.add(range, appendedAtMs);
     if (this.isRunning) return;
     // All earlier records were accepted, so none is lost if retention has deleted some since then.
     if (this.#from !== undefined) {

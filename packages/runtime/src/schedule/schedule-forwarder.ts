@@ -13,6 +13,7 @@ import {
 } from '@tidemark/core';
 import type { BatchLimits } from '@tidemark/schedule';
 import type { LeadershipListener, Partition } from '../partition.ts';
+import type { AppendedRange } from './append-times.ts';
 import { ForwardedPartition } from './forwarded-partition.ts';
 import type { Schedules } from './schedules.ts';
 
@@ -38,7 +39,7 @@ export class ScheduleForwarder implements LeadershipListener {
   began(partition: Partition): void {
     const { log, topic } = partition;
     if (!isInternalTopic(topic) && log.scheduledFrom(log.logStartOffset) !== undefined)
-      this.#wake(partition, log.logEndOffset, -Infinity);
+      this.#wake(partition, { baseOffset: log.logStartOffset, endOffset: log.logEndOffset }, -Infinity);
   }
 
   ended(partition: Partition): void {
@@ -46,19 +47,19 @@ export class ScheduleForwarder implements LeadershipListener {
     this.#led.delete(partition);
   }
 
-  /** Called when scheduled records were appended to a led partition, with the end of the append. */
-  appended(partition: Partition, endOffset: Offset): void {
-    this.#wake(partition, endOffset, this.#options.clock.monotonicMs());
+  /** Called when scheduled records were appended to a led partition. */
+  appended(partition: Partition, range: AppendedRange): void {
+    this.#wake(partition, range, this.#options.clock.monotonicMs());
   }
 
-  #wake(partition: Partition, endOffset: Offset, appendedAtMs: number): void {
+  #wake(partition: Partition, range: AppendedRange, appendedAtMs: number): void {
     if (this.#isClosed) return;
     let forwarded = this.#led.get(partition);
     if (forwarded === undefined) {
       forwarded = new ForwardedPartition(partition, this.#options);
       this.#led.set(partition, forwarded);
     }
-    forwarded.wake(endOffset, appendedAtMs);
+    forwarded.wake(range, appendedAtMs);
   }
 
   /**
