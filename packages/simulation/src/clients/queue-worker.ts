@@ -80,7 +80,9 @@ export class QueueWorker {
 
   async #work(job: Job<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
-    await this.#process.pause(prng.below(prng.chance(20) ? LONG_JOB_MS : 30));
+    // A long job is a fault. If they continued, a single worker could need more than the time for recovery to finish the backlog.
+    const isLong = prng.chance(20) && !this.#options.isCalm();
+    await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : 30));
     if (this.#options.isCalm()) return;
     switch (prng.below(16)) {
       case 0:
