@@ -130,6 +130,8 @@ export class ConsumerGroups {
       context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
       return;
     }
+    // The heartbeat would assign new topics, too, but without noting that they are new.
+    if (this.#outdated.has(groupId)) this.#updateTopicsOf(groupId, context);
     const live = known ?? this.#load(groupId, isShare);
     consumerHeartbeat(live, request, this.#context(live, context));
     if (known === undefined && context.records.length === 0) this.#forget(groupId);
@@ -250,6 +252,7 @@ export class ConsumerGroups {
       }
       live.renewSessions(context.time.nowMs, this.#settingsOf(live.state).consumer.sessionTimeoutMs);
       this.#outdated.add(groupId);
+      this.#created.lost();
       this.#schedule(live);
     }
   }
@@ -287,25 +290,28 @@ export class ConsumerGroups {
   updateTopics(context: GroupContext, maxRecords: number): void {
     for (const groupId of this.#outdated) {
       if (context.records.length >= maxRecords) return;
-      this.#outdated.delete(groupId);
-      const live = this.find(groupId);
-      if (live === undefined) continue;
-      const own = this.#context(live, context);
-      for (const [memberId, { mayDescribe }] of live.sessions) {
-        const pattern = live.state.members.get(memberId)?.pattern;
-        if (pattern === undefined || mayDescribe === undefined || live.resolvedPatterns.has(pattern))
-          continue;
-        updatePattern(live, pattern, mayDescribe, own);
-      }
-      const created = this.#created.during(live.state, this.#topics, () => {
-        renewEpoch(live, undefined, own);
-        addSharedPartitions(live, true, own);
-        settle(live, own);
-      });
-      for (const topic of created) this.#onCreated(groupId, topic, context);
-      this.#schedule(live);
+      this.#updateTopicsOf(groupId, context);
     }
     this.#created.clear();
+  }
+
+  #updateTopicsOf(groupId: GroupId, context: GroupContext): void {
+    this.#outdated.delete(groupId);
+    const live = this.find(groupId);
+    if (live === undefined) return;
+    const own = this.#context(live, context);
+    for (const [memberId, { mayDescribe }] of live.sessions) {
+      const pattern = live.state.members.get(memberId)?.pattern;
+      if (pattern === undefined || mayDescribe === undefined || live.resolvedPatterns.has(pattern)) continue;
+      updatePattern(live, pattern, mayDescribe, own);
+    }
+    const created = this.#created.during(live.state, this.#topics, () => {
+      renewEpoch(live, undefined, own);
+      addSharedPartitions(live, true, own);
+      settle(live, own);
+    });
+    for (const topic of created) this.#onCreated(groupId, topic, context);
+    this.#schedule(live);
   }
 
   get mayWaitForShares(): boolean {

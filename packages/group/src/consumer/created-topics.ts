@@ -7,7 +7,7 @@ import { parsePartitionKey } from './partition-key.ts';
 import type { DirectoryTopic, TopicDirectory } from './topic-directory.ts';
 
 export class CreatedTopics {
-  /** Undefined: this coordinator has just started, and any topic may have been created before. */
+  /** Undefined: this coordinator has just started or a write has failed, and any topic may have been created before. */
   #ids: Set<TopicId> | undefined;
 
   /** `names` are those of changed topics; undefined stands for all. */
@@ -17,6 +17,11 @@ export class CreatedTopics {
       const id = now.byName(name)?.id;
       if (id !== undefined && before.byId(id) === undefined) this.#ids?.add(id);
     }
+  }
+
+  /** A group may have lost its new topics with a failed write. */
+  lost(): void {
+    this.#ids = undefined;
   }
 
   /** All groups have their new topics. */

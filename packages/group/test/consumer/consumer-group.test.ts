@@ -248,6 +248,19 @@ describe('topics of a group with the new protocol', () => {
     expect(story.told(story.beat('a', 2))).to.equal('3: orders-0 orders-1');
   });
 
+  for (const next of ['a tick', 'a new member'] as const) {
+    it(`are read from the beginning if their creation cannot be written at once, and ${next} comes next`, () => {
+      const story = new ConsumerStory({});
+      story.beat('a', 0);
+      story.coordinator.nextFailure = 'NOT_ENOUGH_REPLICAS';
+      story.setTopics({ orders: { partitions: 2 } }, ['orders']);
+      expect(story.coordinator.shard.offsetCount(groupId)).to.equal(0);
+      if (next === 'a tick') story.advance(1);
+      else story.beat('b', 0);
+      expect(story.coordinator.shard.offsetCount(groupId)).to.equal(1);
+    });
+  }
+
   it('have new partitions after they were deleted and created again', () => {
     const story = new ConsumerStory({ orders: { partitions: 1 } });
     story.beat('a', 0);
