@@ -316,8 +316,8 @@ export class PartitionLog {
   }
 
   /**
-   * What the deleted records tell about the sequences of their producers, for a replica that starts at the log start offset. In the format of a
-   * snapshot, with at most 1,000 producers (143 KB). Undefined if there is nothing to tell.
+   * The epochs and sequences of the producers of deleted records, for a replica that starts at the log start offset. In the format of a
+   * snapshot, with at most 1,000 producers (143 KB). Undefined if there are none.
    */
   producersAtStart(): Uint8Array | undefined {
     const entries = this.#state.producers.sequencesAt(this.logStartOffset, MAX_PRODUCERS_AT_START);

@@ -345,7 +345,7 @@ describe('a replica that starts after deleted records', () => {
     await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
   });
 
-  it('gets at most 1,000 producers, first those that have no records left', async () => {
+  it('gets at most 1,000 producers, and prefers producers without remaining records', async () => {
     const leaderWorld = await openFolder();
     const leader = await openLog(leaderWorld);
     send(leader, 0);

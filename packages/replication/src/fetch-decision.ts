@@ -46,7 +46,7 @@ export interface OutOfRange {
   readonly type: 'outOfRange';
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
-  /** The state of producers at `logStartOffset`, encoded by the log. Added by whoever sends the response. */
+  /** The state of producers at `logStartOffset`, encoded by the log. `decidePosition` does not set it. */
   readonly producers?: Uint8Array | undefined;
 }
 

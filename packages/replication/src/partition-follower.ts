@@ -51,10 +51,12 @@ export type FollowerStep =
   /** Remove everything at and above `to`, and the epochs that begin there even if there are no records. Then call `truncated`. */
   | { readonly type: 'truncate'; readonly to: Offset; readonly losesCommitted: boolean }
   /** Remove everything and restart the log at `to`, with the leader's state of producers. Then call `truncated`. */
-  | ({ readonly type: 'startAnew'; readonly to: Offset; readonly losesCommitted: boolean } & Pick<
-      OutOfRange,
-      'producers'
-    >)
+  | {
+      readonly type: 'startAnew';
+      readonly to: Offset;
+      readonly losesCommitted: boolean;
+      readonly producers?: Uint8Array | undefined;
+    }
   /**
    * The log is empty and its start offset is inside the first received batch, as on the leader. Reset the log so that it begins with that
    * batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `askAgain`.

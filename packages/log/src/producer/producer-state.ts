@@ -233,8 +233,8 @@ export class ProducerState {
   }
 
   /**
-   * The epochs and sequences of up to `maxProducers` producers at `offset`, as far as their remembered batches tell. Prefers those without a batch
-   * from `offset` on, and then the most recently active ones. Without transactions: one that has records from `offset` on begins with these.
+   * The epochs and sequences of up to `maxProducers` producers at `offset`, derived from their remembered batches. Prefers producers without a
+   * batch from `offset` on, then recently active ones. Open transactions are left out: replaying their remaining batches opens them again.
    */
   sequencesAt(offset: number, maxProducers: number): ProducerEntry[] {
     const continued: ProducerEntry[] = [];

@@ -80,7 +80,7 @@ export class QueueWorker {
 
   async #work(job: Job<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
-    // A long job is a fault. If they continued, a single worker could need more than the time for recovery to finish the backlog.
+    // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
     const isLong = prng.chance(20) && !this.#options.isCalm();
     await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : 30));
     if (this.#options.isCalm()) return;
