@@ -7,6 +7,7 @@ import type { RollSnapshot } from './append/commit-queue.ts';
 import type { LogContext, LogState } from './log-context.ts';
 import { encodeProducerSnapshot } from './producer/producer-snapshot.ts';
 import { LEADER_EPOCH_FILE } from './segment/segment-files.ts';
+import { openForWriting } from './segment/segment-opening.ts';
 import type { Segment } from './segment/segment.ts';
 import { removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
 
@@ -87,9 +88,7 @@ export class LogFiles {
     const { segments, producers, directory } = this.#state;
     if (producers.size === 0) return;
     const { active } = segments;
-    active.file ??= await this.#context.files.hold(active.path, 'create');
-    active.isCreated = true;
-    this.#state.isDirectoryDirty = true;
+    await openForWriting(active, this.#state, this.#context);
     const bytes = encodeProducerSnapshot(producers.entries());
     await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
   }

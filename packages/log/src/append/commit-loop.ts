@@ -7,6 +7,7 @@ import type { CommitQueue, Group, RollSnapshot, Run } from './commit-queue.ts';
 import { DISK_FULL_MESSAGE, storageError } from '../disk/disk-failure.ts';
 import { isOffline, type LogContext, type LogState } from '../log-context.ts';
 import type { Segment } from '../segment/segment.ts';
+import { openForWriting } from '../segment/segment-opening.ts';
 import { writeFully } from '../disk/write-fully.ts';
 
 export interface CommitEvents {
@@ -74,16 +75,8 @@ export class CommitLoop {
 
   async #write(run: Run): Promise<void> {
     const { segment } = run;
-    // Sync the names of the earlier segments first. If only this file's name survived a crash, the log would start here.
-    if (!segment.isCreated && segment !== this.#state.segments.first) {
-      await this.#context.disk.syncDirectory(this.#state.directory);
-    }
-    segment.file ??= await this.#context.files.hold(segment.path, segment.isCreated ? 'write' : 'create');
-    if (!segment.isCreated) {
-      segment.isCreated = true;
-      this.#state.isDirectoryDirty = true;
-    }
-    if (run.parts.length > 0) await writeFully(segment.file.file, run.parts, run.position);
+    const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));
+    if (run.parts.length > 0) await writeFully(file, run.parts, run.position);
   }
 
   #written(group: Group): void {
