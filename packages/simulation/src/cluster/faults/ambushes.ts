@@ -84,6 +84,7 @@ export class Ambushes {
     // The host needs the controller to return at all.
     leaders.delete(this.#world.leader()?.id ?? host.id);
     leaders.delete(host.id);
+    if (this.#isOver) leaders.clear();
     for (const leader of leaders) network.block(host.id, leader);
     host.start();
     clock.after(cutMs, () => {
