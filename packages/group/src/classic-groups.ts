@@ -1,6 +1,7 @@
 // The groups with the classic protocol of one partition of `__consumer_offsets`. `GroupShard` passes on what concerns them.
 
 import { DeadlineQueue, failure, invariant, Timeline, type Failure, type ShardTime } from '@tidemark/core';
+import { AwaitedTopics, type AwaitedTopic } from './awaited-topics.ts';
 import { ClassicGroup } from './classic-group.ts';
 import type { GroupId } from './group-ids.ts';
 import type { GroupContext } from './group-output.ts';
@@ -26,6 +27,7 @@ export class ClassicGroups {
   /** Groups with members or a rebalance history. Others are created from stored data on demand. */
   readonly #groups = new Map<GroupId, ClassicGroup>();
   readonly #deadlines = new DeadlineQueue();
+  readonly #awaited = new AwaitedTopics();
   /** Uncommitted assignments, in offset order. */
   #pendingAssignments: { readonly groupId: GroupId; readonly offset: number }[] = [];
 
@@ -36,7 +38,7 @@ export class ClassicGroups {
   }
 
   get nextDeadlineMs(): number {
-    return this.#deadlines.nextDeadlineMs;
+    return this.#awaited.isDue ? 0 : this.#deadlines.nextDeadlineMs;
   }
 
   get hasPending(): boolean {
@@ -74,6 +76,18 @@ export class ClassicGroups {
     const group = ClassicGroup.fromStore(groupId, stored, context.time.nowMs);
     if (stored.leader === undefined) prepareRebalance(group, { type: 'groupDowngraded' }, context);
     this.keep(group);
+  }
+
+  /** `changed` are the names of created, deleted and extended topics; undefined stands for all topics. */
+  topicsChanged(changed: ReadonlySet<string> | undefined): void {
+    for (const groupId of this.#metadata.latestOwners() as Iterable<GroupId>) {
+      this.#awaited.see(groupId, this.stored(groupId)!, changed);
+    }
+  }
+
+  /** Removes and returns a topic that is new to its group if it exists. */
+  takeAwaited(): AwaitedTopic | undefined {
+    return this.#awaited.take();
   }
 
   tick(context: GroupContext, maxRecords: number): void {
@@ -135,6 +149,7 @@ export class ClassicGroups {
     context: GroupContext,
     { isActive, hasMoved }: { readonly isActive: boolean; readonly hasMoved: (groupId: GroupId) => boolean },
   ): void {
+    if (isActive) this.#awaited.writeFailed(records.filter(({ groupId }) => !hasMoved(groupId)));
     for (const record of records) {
       if (record.type !== 'group') continue;
       const group = this.#groups.get(record.groupId);

@@ -14,7 +14,7 @@ import { isConsumerRecord, type SharedPartitions } from './consumer/consumer-rec
 import { checkConsumerFetch, unknownMember } from './consumer/member-check.ts';
 import { offsetsOwner } from './consumer/other-requests.ts';
 import { downgradedGroup, upgradedGroup } from './consumer/migration.ts';
-import type { TopicDirectory } from './consumer/topic-directory.ts';
+import type { DirectoryTopic, TopicDirectory } from './consumer/topic-directory.ts';
 import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } from './group-description.ts';
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
 import type { GroupContext, GroupOutput, GroupTypes } from './group-output.ts';
@@ -87,8 +87,8 @@ export class GroupShard implements Shard<GroupTypes> {
   constructor(settings: GroupSettings) {
     this.#settings = settings;
     this.#classic = new ClassicGroups(settings, (groupId) => this.#offsets.latest(groupId).size > 0);
-    this.#consumers = new ConsumerGroups(settings, (groupId, topic, { records, time }) => {
-      records.push(...beginning(groupId, this.#offsets.latest(groupId), topic, time.timestampMs));
+    this.#consumers = new ConsumerGroups(settings, (groupId, topic, context) => {
+      this.#readFromBeginning(groupId, topic, context);
     });
   }
 
@@ -322,6 +322,7 @@ export class GroupShard implements Shard<GroupTypes> {
   tick(time: ShardTime): GroupOutput {
     const context = this.#context(time);
     if (this.#serving !== 'active') return this.#output(context);
+    this.#noteAwaitedTopics(context, this.#settings.maxRecordsPerWrite);
     this.#classic.tick(context, this.#settings.maxRecordsPerWrite);
     this.#consumers.tick(context, this.#settings.maxRecordsPerWrite);
     this.#downgrade(context);
@@ -526,18 +527,38 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   /**
-   * Replaces the topics that groups with the new protocol can subscribe to. Call `updateTopics` afterwards. `changed` contains the names of
+   * Replaces the topics that groups can subscribe to. Call `updateTopics` afterwards. `changed` contains the names of
    * created, deleted and extended topics; undefined stands for all.
    */
   useTopics(topics: TopicDirectory, changed?: ReadonlySet<string>): void {
     this.#consumers.useTopics(topics, changed);
+    // While the log is loaded, the generations of classic groups are not their latest ones.
+    if (this.#serving === 'active') this.#classic.topicsChanged(changed);
   }
 
   /** Assigns the partitions of changed topics. Call it again while it returns records, as with `expireOffsets`. */
   updateTopics(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);
-    if (this.#serving === 'active') this.#consumers.updateTopics(context, maxRecords);
+    if (this.#serving !== 'active') return this.#output(context);
+    this.#noteAwaitedTopics(context, maxRecords);
+    this.#consumers.updateTopics(context, maxRecords);
     return this.#output(context);
+  }
+
+  #noteAwaitedTopics(context: GroupContext, maxRecords: number): void {
+    while (context.records.length < maxRecords) {
+      const awaited = this.#classic.takeAwaited();
+      if (awaited === undefined) return;
+      const { groupId, name } = awaited;
+      const topic = this.#consumers.topics.byName(name);
+      // The group may have been deleted since, or have changed its protocol.
+      const exists = this.#classic.isStored(groupId) || this.#consumers.has(groupId);
+      if (exists && topic !== undefined) this.#readFromBeginning(groupId, topic, context);
+    }
+  }
+
+  #readFromBeginning(groupId: GroupId, topic: DirectoryTopic, { records, time }: GroupContext): void {
+    records.push(...beginning(groupId, this.#offsets.latest(groupId), topic, time.timestampMs));
   }
 
   /** Number of the group's offsets, including uncommitted ones. */

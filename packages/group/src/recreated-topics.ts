@@ -1,15 +1,14 @@
 // Remembers which deleted topics a group has read. If a topic with the same name is created, the group reads it from its start, even with
 // auto.offset.reset=latest, because its records are newer than the group's subscription (compare KIP-1327).
 //
-// The same applies to topics that are created after the group has subscribed to them. Groups with the classic protocol leave that to their
-// members.
+// The same applies to topics that are created after the group has subscribed to them.
 //
 // Only the offset of partition 0 contains this information. When a topic is deleted, the group keeps this offset with the ID of the deleted
 // topic. The first commit for the new topic replaces it and sets `isRecreated`.
 
 import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
-import type { CommittedOffset, OffsetRecord } from './group-record.ts';
+import type { CommittedOffset, GroupRecord, OffsetRecord } from './group-record.ts';
 import type { OffsetPlace } from './group-request.ts';
 import { offsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
@@ -43,6 +42,11 @@ export function beginning(
   if (offsets.has(offsetKey(first))) return [];
   const value = { offset: 0, leaderEpoch: -1, metadata: '', commitTimestampMs, topicId: id };
   return [{ type: 'offset', groupId, ...first, value: { ...value, isRecreated: true } }];
+}
+
+/** Whether `beginning` may have returned this record. */
+export function isBeginning(record: GroupRecord): record is OffsetRecord {
+  return record.type === 'offset' && record.value?.isRecreated === true && record.value.offset === 0;
 }
 
 /**
