@@ -130,8 +130,7 @@ export class ConsumerGroups {
       context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
       return;
     }
-    // The heartbeat would assign new topics, too, but without noting that they are new.
-    if (this.#outdated.has(groupId)) this.#updateTopicsOf(groupId, context);
+    this.#updateTopicsFirst(groupId, context);
     const live = known ?? this.#load(groupId, isShare);
     consumerHeartbeat(live, request, this.#context(live, context));
     if (known === undefined && context.records.length === 0) this.#forget(groupId);
@@ -165,7 +164,8 @@ export class ConsumerGroups {
 
   /** Handles other requests for an existing group. */
   handle(request: OtherRequest, offsets: GroupOffsets, context: GroupContext): void {
-    const { groupId } = request;
+    const { groupId, type } = request;
+    if (type === 'join' || type === 'leave') this.#updateTopicsFirst(groupId, context);
     const live = this.find(groupId)!;
     const own = this.#context(live, context);
     const tombstones = (): readonly ConsumerRecord[] => this.tombstones(groupId);
@@ -293,6 +293,11 @@ export class ConsumerGroups {
       this.#updateTopicsOf(groupId, context);
     }
     this.#created.clear();
+  }
+
+  /** A change of the members would assign new topics, too, but without noting that they are new. */
+  #updateTopicsFirst(groupId: GroupId, context: GroupContext): void {
+    if (this.#outdated.has(groupId)) this.#updateTopicsOf(groupId, context);
   }
 
   #updateTopicsOf(groupId: GroupId, context: GroupContext): void {

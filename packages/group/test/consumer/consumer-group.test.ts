@@ -3,6 +3,7 @@
 import { expect } from 'chai';
 import type { PartitionIndex } from '@tidemark/core';
 import type { GroupDescription } from '@tidemark/group';
+import { ClassicMember } from './classic-member.ts';
 import { ConsumerStory, groupId } from './consumer-story.ts';
 import { topicIdOf } from './topics.ts';
 
@@ -248,7 +249,7 @@ describe('topics of a group with the new protocol', () => {
     expect(story.told(story.beat('a', 2))).to.equal('3: orders-0 orders-1');
   });
 
-  for (const next of ['a tick', 'a new member'] as const) {
+  for (const next of ['a tick', 'a new member', 'a classic member'] as const) {
     it(`are read from the beginning if their creation cannot be written at once, and ${next} comes next`, () => {
       const story = new ConsumerStory({});
       story.beat('a', 0);
@@ -256,7 +257,8 @@ describe('topics of a group with the new protocol', () => {
       story.setTopics({ orders: { partitions: 2 } }, ['orders']);
       expect(story.coordinator.shard.offsetCount(groupId)).to.equal(0);
       if (next === 'a tick') story.advance(1);
-      else story.beat('b', 0);
+      else if (next === 'a new member') story.beat('b', 0);
+      else new ClassicMember(story, 'b').join();
       expect(story.coordinator.shard.offsetCount(groupId)).to.equal(1);
     });
   }
