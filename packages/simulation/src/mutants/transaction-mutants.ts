@@ -13,9 +13,9 @@ const mutants: readonly Mutant[] = [
     find: 'this.#decided.push({ transactionalId, offset });',
     replace: 'this.#events.onDecided({ transactionalId, transaction: value });',
     expected: TORN,
-    // Seed 185 finds it first: a coordinator must lose the decision after some of its markers were written.
-    seeds: 700,
-    clients: 'always',
+    // Seed 114 finds it first: a coordinator must lose the decision after some of its markers were written.
+    seeds: 350,
+    clients: 'copies',
   },
   {
     name: 'readers of committed records read beyond an open transaction',
