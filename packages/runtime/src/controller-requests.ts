@@ -7,7 +7,13 @@ import type { Clock, Failure, NodeId, Offset, Prng } from '@tidemark/core';
 import type { VoterChange } from '@tidemark/raft';
 import type { ActiveController } from './active-controller.ts';
 import type { AppliedBarriers } from './applied-barriers.ts';
-import { READ_ATTEMPT_MS, tooLate, type LeaderCall, type LeaderCaller } from './leader-caller.ts';
+import {
+  READ_ATTEMPT_MS,
+  tooLate,
+  type CallOrigin,
+  type LeaderCall,
+  type LeaderCaller,
+} from './leader-caller.ts';
 import {
   decodeOffset,
   encodeCommandRequest,
@@ -51,13 +57,20 @@ export class ControllerRequests {
     this.#options = options;
   }
 
-  async submit<C extends ControllerCommand>(command: C, timeoutMs: number): Promise<ResponseTo<C> | Failure> {
-    if (command.type !== 'createTopics') return this.#options.leader.call(timeoutMs, this.#callOf(command));
+  async submit<C extends ControllerCommand>(
+    command: C,
+    timeoutMs: number,
+    origin: CallOrigin | undefined,
+  ): Promise<ResponseTo<C> | Failure> {
+    if (command.type !== 'createTopics') {
+      return this.#options.leader.call(timeoutMs, { ...this.#callOf(command), origin });
+    }
     const creation = new TopicCreation(command, this.#options.node, this.#options.prng);
     try {
       const call = this.#callOf(creation.command, () => creation.sent());
       const answer = await this.#options.leader.call(timeoutMs, {
         ...call,
+        origin,
         inDoubt: (leftMs) => creation.find(leftMs),
       });
       return answer as ResponseTo<C> | Failure;

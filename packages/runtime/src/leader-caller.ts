@@ -24,7 +24,15 @@ export interface LeaderCallerOptions {
   readonly retryBackoffMs: number;
 }
 
+/** The request of a client for which the leader is called. */
+export interface CallOrigin {
+  /** True if the client has disconnected or given up. */
+  readonly isOver: boolean;
+}
+
 export interface LeaderCall<R> {
+  /** There are no more attempts once it is over. They could undo what the client has requested since, perhaps from another node. */
+  readonly origin?: CallOrigin | undefined;
   /** Timeout of one attempt in ms. Absent: all remaining time. */
   readonly attemptMs?: number;
   /** Handles the request if this node is the leader. */
@@ -79,6 +87,7 @@ export class LeaderCaller {
         if (typeof inDoubt === 'function') doubt = undefined;
       }
       await this.#pauses.wait(retryBackoffMs);
+      if (call.origin?.isOver === true) return doubt ?? answer;
     }
   }
 

@@ -19,7 +19,7 @@ import { AppliedBarriers } from './applied-barriers.ts';
 import { ControllerDuties } from './controller-duties.ts';
 import { ControllerRequests, type Forwarded, type ReadBarrier } from './controller-requests.ts';
 import { BrokerProbe } from './broker-probe.ts';
-import { LeaderCaller } from './leader-caller.ts';
+import { LeaderCaller, type CallOrigin } from './leader-caller.ts';
 import { serveForwarded, serveLeaderRequests, type ForwardedHandler } from './leader-requests.ts';
 import { decodeMetadataBatches } from './metadata-batch.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
@@ -253,10 +253,15 @@ export class MetadataNode {
   /**
    * Submits a command to the active controller on any node and resolves once it is committed. If the controller changes, the command is
    * sent to the next one if it was certainly not executed or is idempotent. Besides the command's own errors: NOT_CONTROLLER,
-   * NETWORK_EXCEPTION and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown).
+   * NETWORK_EXCEPTION and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown). The command is not sent
+   * again once `origin` is over.
    */
-  submit<C extends ControllerCommand>(command: C, timeoutMs: number): Promise<ResponseTo<C> | Failure> {
-    return this.#toController.submit(command, timeoutMs);
+  submit<C extends ControllerCommand>(
+    command: C,
+    timeoutMs: number,
+    origin?: CallOrigin,
+  ): Promise<ResponseTo<C> | Failure> {
+    return this.#toController.submit(command, timeoutMs, origin);
   }
 
   /**

@@ -40,6 +40,24 @@ describe('a controller command', () => {
     expect(group.node(follower!).image.brokers()).to.have.length(before);
   });
 
+  for (const command of [creation('new'), deletion('old')]) {
+    it(`is not sent again after its client has given up: ${command.type}`, async () => {
+      const group = await three();
+      await group.createTopic(1, 'old');
+      const [follower] = await group.followers();
+      for (const id of [1, 2, 3]) if (id !== follower) group.network.block(id as NodeId, follower as NodeId);
+      await group.until(() => group.node(follower!).quorum.leader === undefined);
+      const origin = { isOver: false };
+      const answer = group.node(follower!).submit(command, TIMEOUT_MS, origin);
+      origin.isOver = true;
+      group.network.heal();
+      expect(outcome(await group.clock.settle(answer))).to.equal('NOT_CONTROLLER');
+      await group.leader();
+      expect((await group.clock.settle(group.node(follower!).readBarrier(TIMEOUT_MS))).ok).to.equal(true);
+      expect(group.topics(follower!)).to.deep.equal(['old']);
+    });
+  }
+
   it('has an unknown outcome if its leader fails and it cannot be repeated', async () => {
     const group = await three();
     for (const name of ['kept', 'gone']) await group.createTopic(1, name);

@@ -4,17 +4,19 @@
 import type { ControllerCommand, ResponseTo } from '@tidemark/controller';
 import { type Failure, isFailure, type TopicId } from '@tidemark/core';
 import type { NodeContext } from '../node.ts';
+import type { Call } from '../request.ts';
 import { timeoutOf } from './within-time.ts';
 
 export async function decided<C extends ControllerCommand>(
   context: NodeContext,
+  call: Call,
   command: C,
   timeoutMs: number,
 ): Promise<ResponseTo<C> | Failure> {
   const { metadata, clock } = context;
   const limitMs = timeoutOf({ timeoutMs });
   const startedMs = clock.monotonicMs();
-  const answer = await metadata.submit(command, limitMs);
+  const answer = await metadata.submit(command, limitMs, call);
   if (isFailure(answer) || metadata.isActive) return answer;
   // The change is committed. The response is therefore a success even if this node's metadata is late.
   await metadata.readBarrier(Math.max(1, limitMs - (clock.monotonicMs() - startedMs)));

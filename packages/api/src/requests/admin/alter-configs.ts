@@ -42,7 +42,7 @@ export const alterConfigs = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterConfigsRequestOutput,
-    { caller }: Call,
+    call: Call,
   ): Promise<AlterConfigsResponse> {
     const wanted = request.resources.map(({ resource, changes, replace }) => {
       const known = checked(resource);
@@ -51,7 +51,8 @@ export const alterConfigs = defineRequest({
       if (strange !== undefined) {
         return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
       }
-      const refused = known.type === 'group' ? checkDeadLetterTopic(context, caller, changes) : undefined;
+      const refused =
+        known.type === 'group' ? checkDeadLetterTopic(context, call.caller, changes) : undefined;
       if (refused !== undefined) return refused;
       return {
         ...{ resource: known, replace },
@@ -75,7 +76,7 @@ export const alterConfigs = defineRequest({
       ...(listChanges.length > 0 && { listChanges }),
       ...(replaced.length > 0 && { replaced }),
     } as const;
-    const response = await decided(context, command, 0);
+    const response = await decided(context, call, command, 0);
     const results = inPlace(wanted, isFailure(response) ? response : { results: response.resources });
     return {
       results: request.resources.map(({ resource }, at) => {

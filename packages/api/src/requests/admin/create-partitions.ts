@@ -12,7 +12,7 @@ import { decided, whenHosted } from '../decided.ts';
 import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import { sumOf } from '../../quotas/mutations.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const createPartitions = defineRequest({
   name: 'CreatePartitions',
@@ -31,6 +31,7 @@ export const createPartitions = defineRequest({
   async handle(
     context: NodeContext,
     request: CreatePartitionsRequestOutput,
+    call: Call,
   ): Promise<CreatePartitionsResponse> {
     const { topics, timeoutMs, validateOnly } = request;
     const response = await withinTime(context.clock, timeoutMs, async () => {
@@ -43,7 +44,7 @@ export const createPartitions = defineRequest({
         })),
         validateOnly,
       };
-      const made = await decided(context, command, timeoutMs);
+      const made = await decided(context, call, command, timeoutMs);
       const known = topics.flatMap(({ name }) => context.metadata.image.topicByName(name)?.id ?? []);
       await whenHosted(context, known);
       return made;

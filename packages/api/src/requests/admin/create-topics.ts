@@ -23,7 +23,7 @@ import { decided, whenHosted } from '../decided.ts';
 import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import { sumOf } from '../../quotas/mutations.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 function newTopic(wire: NewTopicOutput): NewTopic {
   return {
@@ -46,9 +46,13 @@ export const createTopics = defineRequest({
             assignments.length > 0 ? assignments.length : partitionCount || config.get('num.partitions'),
           ),
         ),
-  async handle(context: NodeContext, request: CreateTopicsRequestOutput): Promise<CreateTopicsResponse> {
+  async handle(
+    context: NodeContext,
+    request: CreateTopicsRequestOutput,
+    call: Call,
+  ): Promise<CreateTopicsResponse> {
     const topics = request.topics.filter(({ name }) => !isInternalTopic(name));
-    const { results } = await create(context, { ...request, topics });
+    const { results } = await create(context, { ...request, topics }, call);
     let next = 0;
     return {
       results: request.topics.map(({ name }) =>
@@ -79,11 +83,12 @@ function refusal({ metadata }: NodeContext, name: string): CreateTopicResult {
 async function create(
   context: NodeContext,
   { validateOnly, timeoutMs, topics }: CreateTopicsRequestOutput,
+  call: Call,
 ): Promise<CreateTopicsResponse> {
   if (topics.length === 0) return { results: [] };
   const created = await withinTime(context.clock, timeoutMs, async () => {
     const command = { type: 'createTopics', topics: topics.map(newTopic), validateOnly } as const;
-    const response = await decided(context, command, timeoutMs);
+    const response = await decided(context, call, command, timeoutMs);
     if (isFailure(response)) return response;
     const ids = response.topics.flatMap((topic) =>
       topic.ok && topic.topicId !== undefined ? [topic.topicId] : [],

@@ -13,7 +13,7 @@ import { decided, inPlace } from '../decided.ts';
 import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import { sumOf } from '../../quotas/mutations.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 import { checkTopicId } from '../partitions.ts';
 
 function checked(wire: DeleteTopicOutput): DeleteTopic | Failure {
@@ -32,11 +32,16 @@ export const deleteTopics = defineRequest({
         return topic?.partitions.length ?? 0;
       }),
     ),
-  async handle(context: NodeContext, request: DeleteTopicsRequestOutput): Promise<DeleteTopicsResponse> {
+  async handle(
+    context: NodeContext,
+    request: DeleteTopicsRequestOutput,
+    call: Call,
+  ): Promise<DeleteTopicsResponse> {
     const wanted = request.topics.map(checked);
     const response = await withinTime(context.clock, request.timeoutMs, () =>
       decided(
         context,
+        call,
         { type: 'deleteTopics', topics: wanted.flatMap((each) => (isFailure(each) ? [] : [each])) },
         request.timeoutMs,
       ),

@@ -6,12 +6,16 @@ import type { QuorumContext } from '../quorum/quorum-context.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const electLeaders = defineRequest({
   name: 'ElectLeaders',
   allow: onCluster('alter'),
-  async handle(context: QuorumContext, request: ElectLeadersRequestOutput): Promise<ElectLeadersResponse> {
+  async handle(
+    context: QuorumContext,
+    request: ElectLeadersRequestOutput,
+    call: Call,
+  ): Promise<ElectLeadersResponse> {
     const { type, partitions } = request;
     if (type !== 'ELECTION_TYPE_PREFERRED' && type !== 'ELECTION_TYPE_UNCLEAN') {
       return {
@@ -25,6 +29,7 @@ export const electLeaders = defineRequest({
         partitions: partitions.length === 0 ? undefined : partitions,
       },
       timeoutOf(request),
+      call,
     );
     if (isFailure(response)) return { error: quorumError(context, response) };
     return {

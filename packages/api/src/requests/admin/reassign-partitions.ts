@@ -10,7 +10,7 @@ import type { QuorumContext } from '../quorum/quorum-context.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const reassignPartitions = defineRequest({
   name: 'ReassignPartitions',
@@ -18,6 +18,7 @@ export const reassignPartitions = defineRequest({
   async handle(
     context: QuorumContext,
     request: ReassignPartitionsRequestOutput,
+    call: Call,
   ): Promise<ReassignPartitionsResponse> {
     const response = await context.metadata.submit(
       {
@@ -30,6 +31,7 @@ export const reassignPartitions = defineRequest({
         allowReplicationFactorChange: !request.keepReplicationFactor,
       },
       timeoutOf(request),
+      call,
     );
     if (isFailure(response)) return { error: quorumError(context, response) };
     return {

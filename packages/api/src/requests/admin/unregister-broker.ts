@@ -6,7 +6,7 @@ import type { QuorumContext } from '../quorum/quorum-context.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const unregisterBroker = defineRequest({
   name: 'UnregisterBroker',
@@ -14,9 +14,14 @@ export const unregisterBroker = defineRequest({
   async handle(
     context: QuorumContext,
     request: UnregisterBrokerRequestOutput,
+    call: Call,
   ): Promise<UnregisterBrokerResponse> {
     const brokerId = request.brokerId as BrokerId;
-    const answer = await context.metadata.submit({ type: 'unregisterBroker', brokerId }, timeoutOf(request));
+    const answer = await context.metadata.submit(
+      { type: 'unregisterBroker', brokerId },
+      timeoutOf(request),
+      call,
+    );
     return isFailure(answer) ? { error: quorumError(context, answer) } : {};
   },
 });

@@ -5,7 +5,6 @@ import { isFailure, isTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import type { NodeContext } from '../../node.ts';
-import type { Caller } from '../../access/caller.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { decided, whenHosted } from '../decided.ts';
 import { metadataAnswer } from './metadata-answers.ts';
@@ -18,12 +17,12 @@ export const getMetadata = defineRequest({
   async handle(
     context: NodeContext,
     request: GetMetadataRequestOutput,
-    { caller }: Call,
+    call: Call,
   ): Promise<GetMetadataResponse> {
     if (context.config.get('auto.create.topics.enable') && !request.skipTopicCreation) {
-      await createMissing(context, request, caller);
+      await createMissing(context, request, call);
     }
-    return metadataAnswer(context, request, topicPermission(context, caller, 'describe'));
+    return metadataAnswer(context, request, topicPermission(context, call.caller, 'describe'));
   },
 });
 
@@ -31,8 +30,9 @@ export const getMetadata = defineRequest({
 async function createMissing(
   context: NodeContext,
   request: GetMetadataRequestOutput,
-  caller: Caller,
+  call: Call,
 ): Promise<void> {
+  const { caller } = call;
   const { image } = context.metadata;
   const mayCreate = (name: string): boolean =>
     context.authorizer.allows(caller, 'create', 'cluster', CLUSTER_RESOURCE) ||
@@ -57,7 +57,7 @@ async function createMissing(
     assignments: [],
     configs: new Map<string, string>(),
   }));
-  const created = await decided(context, { type: 'createTopics', topics, validateOnly: false }, 0);
+  const created = await decided(context, call, { type: 'createTopics', topics, validateOnly: false }, 0);
   if (isFailure(created)) {
     context.log.warn({ failure: created }, 'topics could not be created automatically');
     return;

@@ -11,7 +11,7 @@ import type { NodeContext } from '../../node.ts';
 import { addressProblem } from '../../access/address-problem.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 const isQuotaName = (name: string): name is QuotaName => (quotaNames as readonly string[]).includes(name);
 
@@ -41,6 +41,7 @@ export const alterClientQuotas = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterClientQuotasRequestOutput,
+    call: Call,
   ): Promise<AlterClientQuotasResponse> {
     const wanted = request.alterations.map((each) => alterationOf(context, each));
     const alterations = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
@@ -51,7 +52,7 @@ export const alterClientQuotas = defineRequest({
       // Controllers of earlier versions reject this field.
       ...(ips.some((ip) => ip !== null) && { ips }),
     } as const;
-    const response = await decided(context, command, 0);
+    const response = await decided(context, call, command, 0);
     const results = inPlace(wanted, response);
     return {
       results: request.alterations.map(({ entity }, at) => {

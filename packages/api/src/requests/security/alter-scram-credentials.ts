@@ -12,7 +12,7 @@ import {
 import type { NodeContext } from '../../node.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 type Named = { readonly user: string; readonly mechanism: string };
 const known = <T extends Named>(each: T): (T & { readonly mechanism: ScramMechanism }) | Failure =>
@@ -43,6 +43,7 @@ export const alterScramCredentials = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterScramCredentialsRequestOutput,
+    call: Call,
   ): Promise<AlterScramCredentialsResponse> {
     const upsertions = request.upsertions.map(credentialOf);
     const deletions = request.deletions.map(known);
@@ -52,13 +53,13 @@ export const alterScramCredentials = defineRequest({
     // Uses two commands, because controllers of earlier versions only support the first.
     if (upsertions.length + deletions.length > 0) {
       const wanted = { upsertions: accepted(upsertions), deletions: accepted(deletions) };
-      const response = await decided(context, { type: 'alterScramCredentials', ...wanted }, 0);
+      const response = await decided(context, call, { type: 'alterScramCredentials', ...wanted }, 0);
       results.push(...inPlace([...upsertions, ...deletions], response));
     }
     if (rotations.length + discards.length > 0) {
       const wanted = { rotations: accepted(rotations), discards: accepted(discards) };
       const wallMs = context.clock.wallMs();
-      const response = await decided(context, { type: 'rotateScramCredentials', ...wanted, wallMs }, 0);
+      const response = await decided(context, call, { type: 'rotateScramCredentials', ...wanted, wallMs }, 0);
       results.push(...inPlace([...rotations, ...discards], response));
     }
     const names = [

@@ -14,7 +14,7 @@ import { openToAll } from '../../access/authorizer.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
 import { filterOf } from './acl-filter.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 function bindingOf(context: NodeContext, acl: AclOutput): AclBinding | Failure {
   const filter = filterOf(acl);
@@ -39,7 +39,11 @@ function bindingOf(context: NodeContext, acl: AclOutput): AclBinding | Failure {
 export const createAcls = defineRequest({
   name: 'CreateAcls',
   allow: onCluster('alter'),
-  async handle(context: NodeContext, { acls }: CreateAclsRequestOutput): Promise<CreateAclsResponse> {
+  async handle(
+    context: NodeContext,
+    { acls }: CreateAclsRequestOutput,
+    call: Call,
+  ): Promise<CreateAclsResponse> {
     const wanted = acls.map((acl) => bindingOf(context, acl));
     const bindings = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
     if (bindings.length > 0 && context.authorizer === openToAll) {
@@ -48,7 +52,7 @@ export const createAcls = defineRequest({
         'ACLs were created but are not enforced, because no authorizer is configured (authorizer.class.name)',
       );
     }
-    const response = await decided(context, { type: 'createAcls', bindings }, 0);
+    const response = await decided(context, call, { type: 'createAcls', bindings }, 0);
     return {
       results: inPlace(wanted, response).map((result) =>
         isFailure(result) ? { error: failureDetail(result) } : {},

@@ -11,7 +11,7 @@ import type { NodeContext } from '../../node.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
 import { filterOf } from './acl-filter.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 /** Limits the time a request can block the controller, which scans all ACLs for each filter. */
 const MAX_FILTERS = 100;
@@ -19,7 +19,11 @@ const MAX_FILTERS = 100;
 export const deleteAcls = defineRequest({
   name: 'DeleteAcls',
   allow: onCluster('alter'),
-  async handle(context: NodeContext, request: DeleteAclsRequestOutput): Promise<DeleteAclsResponse> {
+  async handle(
+    context: NodeContext,
+    request: DeleteAclsRequestOutput,
+    call: Call,
+  ): Promise<DeleteAclsResponse> {
     const { length } = request.filters;
     if (length > MAX_FILTERS) {
       throw new MalformedRequest(
@@ -28,7 +32,7 @@ export const deleteAcls = defineRequest({
     }
     const wanted = request.filters.map(filterOf);
     const filters = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    const response = await decided(context, { type: 'deleteAcls', filters }, 0);
+    const response = await decided(context, call, { type: 'deleteAcls', filters }, 0);
     return {
       results: inPlace(wanted, response).map((result) =>
         isFailure(result) ? { error: failureDetail(result) } : { deleted: [...result.deleted] },
