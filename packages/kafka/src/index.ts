@@ -1,8 +1,9 @@
+export * as kafkaApis from './messages/index.ts';
+export type { ByteStream, OutgoingMessage } from './server/byte-stream.ts';
+export { Frames } from './server/frames.ts';
+export { KafkaServer, type KafkaServerOptions, type KafkaService } from './server/kafka-server.ts';
 export { FetchSessionCache } from './server/fetch-session-cache.ts';
-export {
-  KafkaListener,
-  type KafkaLimits,
-  type KafkaListenerOptions,
-  type KafkaService,
-} from './server/listener.ts';
+export { KafkaListener, type KafkaLimits, type KafkaListenerOptions } from './server/listener.ts';
 export type { SaslExchange, SaslLogin, SaslMechanisms } from './server/sasl.ts';
+export type { Api, RequestOf, ResponseOf } from './wire/api.ts';
+export { decodeResponse, encodeRequest } from './wire/client-codec.ts';

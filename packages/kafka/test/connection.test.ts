@@ -9,6 +9,7 @@ import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { SocketStream } from '../src/server/socket-stream.ts';
 import { Turns } from '../src/server/turns.ts';
 import { framed } from './raw-client.ts';
 
@@ -18,7 +19,8 @@ describe('a Kafka connection', () => {
     const socket = new Socket();
     const closed: string[] = [];
     new Connection({
-      ...{ socket, handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
+      stream: new SocketStream(socket),
+      ...{ handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
       context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
       ...{ maxRequestBytes: 1_000_000, turns: new Turns(), fetchSessions: new FetchSessionCache(0) },
       shareSessions: new ShareSessionCache(),

@@ -11,6 +11,7 @@ import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { Frames } from '../src/server/frames.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { SocketStream } from '../src/server/socket-stream.ts';
 import { Turns } from '../src/server/turns.ts';
 import type { Api } from '../src/wire/api.ts';
 import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
@@ -74,7 +75,8 @@ export class KafkaClient {
       client.#failure = cause;
     };
     new Connection({
-      ...{ socket: accepted, context, handlers, caller, maxRequestBytes: MAX_BYTES, sasl: undefined },
+      stream: new SocketStream(accepted),
+      ...{ context, handlers, caller, maxRequestBytes: MAX_BYTES, sasl: undefined },
       ...{ onDenied: () => undefined, onMalformed: onFailure, onFatal: onFailure },
       received: new ReceiveMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),

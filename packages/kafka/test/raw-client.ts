@@ -3,15 +3,10 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Api, RequestOf, ResponseOf } from '../src/wire/api.ts';
-import {
-  requestHeader,
-  requestHeaderVersion,
-  responseHeader,
-  responseHeaderVersion,
-} from '../src/wire/header.ts';
+import { encodeRequest } from '../src/wire/client-codec.ts';
+import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
 import { WireReader } from '../src/wire/reader.ts';
 import type { MessageSchema } from '../src/wire/schema.ts';
-import { WireWriter } from '../src/wire/writer.ts';
 
 type AnyApi = Api<never, never>;
 
@@ -22,12 +17,7 @@ export function encoded<A>(
   request: Partial<RequestOf<A>>,
   correlationId = 0,
 ): Buffer {
-  const { key, request: schema } = api as AnyApi;
-  const writer = new WireWriter();
-  const header = { apiKey: key, apiVersion: version, correlationId, clientId: 'test' };
-  requestHeader.write(writer, requestHeaderVersion(api as AnyApi, version), header);
-  (schema as MessageSchema<unknown, unknown>).write(writer, version, request);
-  return framed(Buffer.concat(writer.finish()));
+  return encodeRequest(api as AnyApi, { apiVersion: version, correlationId, clientId: 'test' }, request);
 }
 
 /** The message after its length. */

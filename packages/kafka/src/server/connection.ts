@@ -3,7 +3,6 @@
 // as gRPC producers, with its limits and its flow control. While anything waits, the connection is not read. A response counts as sent when
 // the operating system has taken it, so a client that does not read cannot collect responses in memory.
 
-import type { Socket } from 'node:net';
 import {
   runRequest,
   streams,
@@ -39,6 +38,7 @@ import {
 import { WireError, WireReader } from '../wire/reader.ts';
 import { skipTagged } from '../wire/schema.ts';
 import { WireWriter } from '../wire/writer.ts';
+import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { Frames } from './frames.ts';
 import type { Handler, KafkaCall } from './handler.ts';
@@ -60,7 +60,7 @@ const USUAL_REQUEST_BYTES = 64 * 1024;
 const MAX_CLIENT_ID = 255;
 
 export interface ConnectionOptions {
-  readonly socket: Socket;
+  readonly stream: ByteStream;
   readonly context: BrokerContext;
   readonly handlers: ReadonlyMap<number, Handler>;
   readonly maxRequestBytes: number;
@@ -102,7 +102,7 @@ export class Connection implements Received {
   /** A connection receives one request at a time. */
   readonly connection = this;
   readonly #options: ConnectionOptions;
-  readonly #socket: Socket;
+  readonly #stream: ByteStream;
   readonly #frames: Frames;
   readonly #slots: Slot[] = [];
   readonly #endListeners = new Set<() => void>();
@@ -129,17 +129,15 @@ export class Connection implements Received {
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
-    this.#socket = options.socket;
+    this.#stream = options.stream;
     this.address = options.caller.host;
     this.#frames = new Frames(options.maxRequestBytes);
     this.#activeAtMs = options.context.clock.monotonicMs();
-    this.#socket.on('data', (chunk: Buffer) => {
+    this.#stream.onData((chunk) => {
       this.#frames.add(chunk);
       this.#proceed();
     });
-    this.#socket.on('close', () => this.#over());
-    // 'close' follows. A broken connection is not an error of this node.
-    this.#socket.on('error', () => undefined);
+    this.#stream.onClose(() => this.#over());
   }
 
   get caller(): Caller {
@@ -167,7 +165,7 @@ export class Connection implements Received {
   /** Closes the connection without handling the rest of what has been received. */
   destroy(): void {
     this.#frames.clear();
-    this.#socket.destroy();
+    this.#stream.destroy();
   }
 
   /** The memory for requests is full, and this connection uses the most. */
@@ -199,8 +197,8 @@ export class Connection implements Received {
   #flow(): void {
     const isMoreWaiting = this.#frames.heldBytes > 0 || this.#isDraining;
     if (this.#isBusy && isMoreWaiting) this.#handled?.nextArrived();
-    if (this.#mustWait && isMoreWaiting) this.#socket.pause();
-    else if (this.#socket.isPaused()) this.#socket.resume();
+    if (this.#mustWait && isMoreWaiting) this.#stream.pause();
+    else this.#stream.resume();
   }
 
   /** Handles complete messages while nothing has to wait. */
@@ -293,10 +291,10 @@ export class Connection implements Received {
       this.#isBusy = false;
       this.#decodedBytes = 0;
       this.#activeAtMs = this.#options.context.clock.monotonicMs();
-      if (this.#options.sasl?.isRefused === true) this.#socket.end();
+      if (this.#options.sasl?.isRefused === true) this.#stream.end();
       else if (this.#frames.heldBytes === 0) this.#proceed();
       // Clients that send requests without waiting must not keep the event loop from others.
-      else setImmediate(() => this.#proceed());
+      else this.#options.context.clock.setTimer(0, () => this.#proceed());
       this.#maybeEnd();
     };
     return slot;
@@ -366,24 +364,14 @@ export class Connection implements Received {
 
   /** Sends the responses whose predecessors have been sent. */
   #send(): void {
-    this.#socket.cork();
-    while (this.#slots[0]?.parts !== undefined) {
-      const { parts = [], taken } = this.#slots.shift()!;
-      const last = parts.length - 1;
-      for (const [at, part] of parts.entries()) {
-        if (at === last && taken !== undefined) {
-          this.#socket.write(part, (error?: Error | null) => {
-            if (!error) taken();
-          });
-        } else this.#socket.write(part);
-      }
-    }
-    this.#socket.uncork();
+    const ready: OutgoingMessage[] = [];
+    while (this.#slots[0]?.parts !== undefined) ready.push(this.#slots.shift() as OutgoingMessage);
+    if (ready.length > 0) this.#stream.write(ready);
     this.#activeAtMs = this.#options.context.clock.monotonicMs();
   }
 
   #maybeEnd(): void {
-    if (this.#isDraining && !this.#isBusy && this.#slots.length === 0) this.#socket.end();
+    if (this.#isDraining && !this.#isBusy && this.#slots.length === 0) this.#stream.end();
   }
 
   /** Closes the connection: the protocol has no message for an error that concerns no request. */
@@ -417,7 +405,7 @@ export class Connection implements Received {
           this.#options.turns.wait(() => this.#takeRest(true));
         } else {
           this.#take(this.#frames.next()!);
-          setImmediate(() => this.#takeRest(false));
+          this.#options.context.clock.setTimer(0, () => this.#takeRest(false));
         }
         return;
       }

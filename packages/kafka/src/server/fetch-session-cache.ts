@@ -45,12 +45,14 @@ export interface SessionFetch {
 export class FetchSessionCache {
   readonly #maxSessions: number;
   readonly #maxPartitions: number;
+  readonly #drawId: () => number;
   /** Ordered by last use. */
   readonly #sessions = new Map<number, FetchSession>();
   #partitionCount = 0;
 
-  /** `maxSessions`: `max.incremental.fetch.session.cache.slots`. */
-  constructor(maxSessions: number, maxPartitions = MAX_PARTITIONS) {
+  /** `maxSessions`: `max.incremental.fetch.session.cache.slots`. `drawId` returns a random session ID from 1 to 2^31 - 2. */
+  constructor(maxSessions: number, maxPartitions = MAX_PARTITIONS, drawId = () => randomInt(1, MAX_INT32)) {
+    this.#drawId = drawId;
     this.#maxSessions = maxSessions;
     this.#maxPartitions = maxPartitions;
   }
@@ -101,7 +103,7 @@ export class FetchSessionCache {
     nowMs: number,
   ): SessionResponse {
     let id: number;
-    do id = randomInt(1, MAX_INT32);
+    do id = this.#drawId();
     while (this.#sessions.has(id));
     const session = new FetchSession(id, usesTopicIds, nowMs);
     session.update(partitions, []);

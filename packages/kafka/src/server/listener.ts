@@ -1,67 +1,33 @@
 // A listener for the Kafka protocol. The port is bound before the node is ready; see `ConnectionAcceptor`.
 
-import type { Socket } from 'node:net';
-import type { BrokerContext, OnDenied } from '@tidemark/api';
-import type { Timer } from '@tidemark/core';
 import {
   ConnectionAcceptor,
   type ConnectionLimits,
   type ConnectionThrottle,
   type ListenerTls,
-  type PeerConnection,
-  type ReceiveMemory,
-  plainAddress,
   type TlsMaterial,
 } from '@tidemark/rpc';
-import { handlers } from '../requests/index.ts';
-import { Connection } from './connection.ts';
-import type { FetchSessionCache } from './fetch-session-cache.ts';
-import { SaslSession, type SaslMechanisms } from './sasl.ts';
-import { ShareSessionCache } from './share-session-cache.ts';
-import { Turns } from './turns.ts';
+import {
+  KafkaServer,
+  type KafkaServerOptions,
+  type KafkaService,
+  type RequestLimits,
+} from './kafka-server.ts';
+import { SocketStream } from './socket-stream.ts';
 
-export interface KafkaLimits extends ConnectionLimits {
-  /** Maximum size of a request in bytes (`socket.request.max.bytes`). Connections with larger ones are closed before they are read. */
-  readonly maxRequestBytes: number;
-  /** Connections without requests are closed after this time, in ms (`connections.max.idle.ms`). */
-  readonly maxIdleMs: number;
-}
+export type KafkaLimits = ConnectionLimits & RequestLimits;
 
-export interface KafkaListenerOptions {
+export interface KafkaListenerOptions extends KafkaServerOptions {
   readonly limits: KafkaLimits;
   readonly tls: ListenerTls | undefined;
-  /** Memory for requests that are being received, shared with other listeners. */
-  readonly received: ReceiveMemory;
-  /** Shared with other listeners, because their clients read the same partitions. */
-  readonly fetchSessions: FetchSessionCache;
   /** The system cannot accept a connection, for example because the process has no file descriptors left. */
   readonly onNotAccepted: (cause: Error) => void;
 }
 
-export interface KafkaService {
-  readonly context: BrokerContext;
-  /** Returns undefined if no principal belongs to the certificate. The connection is then closed. */
-  readonly principalOf: (peer: PeerConnection) => string | undefined;
-  /** Undefined if the listener has no SASL. */
-  readonly sasl: SaslMechanisms | undefined;
-  readonly onDenied: OnDenied;
-  /** A connection was closed because of what the client sent. */
-  readonly onClosed: (remoteAddress: string, cause: string) => void;
-  /** A bug. The process must end. */
-  readonly onFatal: (cause: unknown) => void;
-}
-
-/** How often idle connections are looked for, as a fraction of the idle time, and at most in ms. */
-const IDLE_CHECKS = 4;
-const MAX_IDLE_CHECK_MS = 10_000;
-
 export class KafkaListener {
   readonly #options: KafkaListenerOptions;
   readonly #acceptor: ConnectionAcceptor;
-  readonly #connections = new Set<Connection>();
-  readonly #turns = new Turns();
-  readonly #shareSessions = new ShareSessionCache();
-  #idleTimer: Timer | undefined;
+  #server: KafkaServer | undefined;
 
   constructor(options: KafkaListenerOptions) {
     this.#options = options;
@@ -89,55 +55,22 @@ export class KafkaListener {
 
   /** Starts to serve requests, including those on existing connections. */
   serve(service: KafkaService): void {
-    this.#acceptor.serve((socket, peer) => this.#open(socket, peer, service));
-    this.#watchIdle(service);
+    const server = new KafkaServer(service, this.#options);
+    this.#server = server;
+    this.#acceptor.serve((socket, peer) => server.accept(new SocketStream(socket), peer));
   }
 
   /** Stops accepting connections, answers pending requests for up to `graceMs`, and then closes the remaining connections. */
   async close(graceMs: number): Promise<void> {
     if (!this.#acceptor.isListening) return;
-    this.#idleTimer?.cancel();
+    const server = this.#server;
+    server?.stop();
     const closed = this.#acceptor.close();
     const deadline = setTimeout(() => this.#acceptor.destroyConnections(), graceMs);
-    if (graceMs <= 0 || this.#connections.size === 0) this.#acceptor.destroyConnections();
-    else for (const connection of this.#connections) void connection.drain();
+    if (graceMs <= 0 || server === undefined || server.connectionCount === 0)
+      this.#acceptor.destroyConnections();
+    else server.drain();
     await closed;
     clearTimeout(deadline);
-  }
-
-  #open(socket: Socket, peer: PeerConnection, service: KafkaService): void {
-    const { context, sasl, onDenied, onFatal } = service;
-    const { limits, received, fetchSessions } = this.#options;
-    const host = plainAddress(peer.remoteAddress);
-    const onMalformed = (cause: string): void => service.onClosed(host, cause);
-    const principal = service.principalOf(peer);
-    if (principal === undefined) {
-      onMalformed('no rule in ssl.principal.mapping.rules matches the certificate');
-      socket.destroy();
-      return;
-    }
-    const connection = new Connection({
-      ...{ socket, context, handlers, received, fetchSessions, onDenied, onMalformed, onFatal },
-      maxRequestBytes: limits.maxRequestBytes,
-      turns: this.#turns,
-      shareSessions: this.#shareSessions,
-      sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
-      caller: { principal, host, clientId: '' },
-    });
-    this.#connections.add(connection);
-    socket.once('close', () => this.#connections.delete(connection));
-  }
-
-  #watchIdle(service: KafkaService): void {
-    const { clock } = service.context;
-    const { maxIdleMs } = this.#options.limits;
-    const everyMs = Math.max(1, Math.min(maxIdleMs / IDLE_CHECKS, MAX_IDLE_CHECK_MS));
-    this.#idleTimer = clock.setTimer(everyMs, () => {
-      const nowMs = clock.monotonicMs();
-      for (const connection of this.#connections) {
-        if (connection.idleMs(nowMs) >= maxIdleMs) connection.destroy();
-      }
-      this.#watchIdle(service);
-    });
   }
 }

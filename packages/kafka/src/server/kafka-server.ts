@@ -1,0 +1,118 @@
+// Serves the connections of one listener, whatever their transport. `KafkaListener` passes sockets to it, and the simulator its own streams.
+
+import type { BrokerContext, OnDenied } from '@tidemark/api';
+import type { Timer } from '@tidemark/core';
+import { type PeerConnection, plainAddress, type ReceiveMemory } from '@tidemark/rpc';
+import { handlers } from '../requests/index.ts';
+import type { ByteStream } from './byte-stream.ts';
+import { Connection } from './connection.ts';
+import type { FetchSessionCache } from './fetch-session-cache.ts';
+import { SaslSession, type SaslMechanisms } from './sasl.ts';
+import { ShareSessionCache } from './share-session-cache.ts';
+import { Turns } from './turns.ts';
+
+export interface RequestLimits {
+  /** Maximum size of a request in bytes (`socket.request.max.bytes`). Connections with larger ones are closed before they are read. */
+  readonly maxRequestBytes: number;
+  /** Connections without requests are closed after this time, in ms (`connections.max.idle.ms`). */
+  readonly maxIdleMs: number;
+}
+
+export interface KafkaServerOptions {
+  readonly limits: RequestLimits;
+  /** Memory for requests that are being received, shared with other listeners. */
+  readonly received: ReceiveMemory;
+  /** Shared with other listeners, because their clients read the same partitions. */
+  readonly fetchSessions: FetchSessionCache;
+}
+
+export interface KafkaService {
+  readonly context: BrokerContext;
+  /** Returns undefined if no principal belongs to the certificate. The connection is then closed. */
+  readonly principalOf: (peer: PeerConnection) => string | undefined;
+  /** Undefined if the listener has no SASL. */
+  readonly sasl: SaslMechanisms | undefined;
+  readonly onDenied: OnDenied;
+  /** A connection was closed because of what the client sent. */
+  readonly onClosed: (remoteAddress: string, cause: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** How often idle connections are looked for, as a fraction of the idle time, and at most in ms. */
+const IDLE_CHECKS = 4;
+const MAX_IDLE_CHECK_MS = 10_000;
+
+export class KafkaServer {
+  readonly #service: KafkaService;
+  readonly #options: KafkaServerOptions;
+  readonly #connections = new Set<Connection>();
+  readonly #turns = new Turns();
+  readonly #shareSessions = new ShareSessionCache();
+  #idleTimer: Timer | undefined;
+
+  constructor(service: KafkaService, options: KafkaServerOptions) {
+    this.#service = service;
+    this.#options = options;
+    this.#watchIdle();
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size;
+  }
+
+  /** Serves a new connection until its stream closes. */
+  accept(stream: ByteStream, peer: PeerConnection): void {
+    const service = this.#service;
+    const { context, sasl, onDenied, onFatal } = service;
+    const { limits, received, fetchSessions } = this.#options;
+    const host = plainAddress(peer.remoteAddress);
+    const onMalformed = (cause: string): void => service.onClosed(host, cause);
+    const principal = service.principalOf(peer);
+    if (principal === undefined) {
+      onMalformed('no rule in ssl.principal.mapping.rules matches the certificate');
+      stream.destroy();
+      return;
+    }
+    const connection = new Connection({
+      stream,
+      context,
+      handlers,
+      received,
+      fetchSessions,
+      onDenied,
+      onMalformed,
+      onFatal,
+      maxRequestBytes: limits.maxRequestBytes,
+      turns: this.#turns,
+      shareSessions: this.#shareSessions,
+      sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
+      caller: { principal, host, clientId: '' },
+    });
+    this.#connections.add(connection);
+    stream.onClose(() => this.#connections.delete(connection));
+  }
+
+  /** Stops the server's timer. Connections stay open. */
+  stop(): void {
+    this.#idleTimer?.cancel();
+  }
+
+  /** Closes each connection when its pending requests have their responses. */
+  drain(): void {
+    for (const connection of this.#connections) void connection.drain();
+  }
+
+  #watchIdle(): void {
+    const { clock } = this.#service.context;
+    const { maxIdleMs } = this.#options.limits;
+    const everyMs = Math.max(1, Math.min(maxIdleMs / IDLE_CHECKS, MAX_IDLE_CHECK_MS));
+    this.#idleTimer = clock.setTimer(everyMs, () => {
+      const nowMs = clock.monotonicMs();
+      for (const connection of this.#connections) {
+        if (connection.idleMs(nowMs) >= maxIdleMs) connection.destroy();
+      }
+      this.#watchIdle();
+    });
+  }
+}
