@@ -121,6 +121,8 @@ export class ScheduleLoad {
     try {
       const receipt = await this.#producer.send({ topic: TOPIC, value, partition, delayMs });
       this.#history.acknowledge(value, receipt);
+      this.#world.work.records++;
+      this.#world.work.batches++;
       if (delayMs === undefined) return true;
       // After a repeated batch, the offset can be unknown.
       if (receipt.offset >= 0 && isMoved) await this.#move(value, receipt);

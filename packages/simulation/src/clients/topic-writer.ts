@@ -74,6 +74,8 @@ export class TopicWriter {
         key === undefined ? record : { ...record, key: encodeUtf8(key) },
       );
       this.#history.acknowledge(value, receipt);
+      this.#world.work.records++;
+      this.#world.work.batches++;
       return undefined;
     } catch (error) {
       this.lastFailure = error instanceof Error ? error.message : String(error);

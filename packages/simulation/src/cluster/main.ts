@@ -9,6 +9,7 @@ import { STRICT_VARIABLE } from '../clients/expectations.ts';
 import { clientJobs, type ClientShare } from './loads/loads.ts';
 import { type Regression } from './regression.ts';
 import { DEFAULT_LIMIT_MS, runSeeds, type SeedJob, type SeedReport } from './seed-runner.ts';
+import { addWork, describeWork, noWork } from './work-done.ts';
 
 const SHOWN_EVENTS = 60;
 const MAX_SHOWN_VIOLATIONS = 5;
@@ -107,6 +108,7 @@ async function main(): Promise<void> {
   const values = options();
   const jobs = jobsOf(values);
   const totals: Totals = { seeds: 0, events: 0, violations: 0, processorMs: 0 };
+  const work = noWork();
   const started = performance.now();
   let lastProgress = 0;
   const interrupt = new AbortController();
@@ -115,6 +117,7 @@ async function main(): Promise<void> {
     totals.seeds++;
     totals.events += report.events;
     totals.processorMs += report.processorMs;
+    addWork(work, report.work);
     const isUnsteady = report.secondDigest !== undefined && report.secondDigest !== report.digest;
     if (isUnsteady)
       say(`seed ${report.seed}: the second run differs: ${report.digest} and ${report.secondDigest}`);
@@ -148,11 +151,8 @@ async function main(): Promise<void> {
   });
   if (process.stderr.isTTY) process.stderr.write('\n');
   const seconds = totals.processorMs / 1_000;
-  const perProcessor = Math.round(totals.events / seconds);
-  const seedsPerMinute = ((totals.seeds * 60) / seconds).toFixed(1);
-  say(
-    `${rate()} events per second; of processor time ${perProcessor}, and ${seedsPerMinute} seeds per minute`,
-  );
+  say(`${seconds.toFixed(1)} s of CPU time: ${work.records} records, ${work.faults} faults`);
+  say(describeWork(work, totals.processorMs));
   if (interrupt.signal.aborted) say(`interrupted after ${totals.seeds} of ${jobs.length} seeds`);
   say(`${totals.seeds} seeds, ${totals.events} events, ${totals.violations} violations`);
   process.exitCode = totals.violations > 0 ? 1 : interrupt.signal.aborted ? INTERRUPTED : 0;

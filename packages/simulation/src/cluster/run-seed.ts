@@ -17,6 +17,7 @@ import { type NodeFactory, type SimulatedNode } from './nodes/simulated-node.ts'
 import { SimWorld } from './nodes/sim-world.ts';
 import { UpkeepLoad } from './loads/upkeep-load.ts';
 import { type Violation } from './checkers/violations.ts';
+import { type WorkDone } from './work-done.ts';
 import { Workload } from './loads/workload.ts';
 
 /** Injected, so that code that only needs a cluster does not load clients, gRPC and a server. */
@@ -62,6 +63,7 @@ export interface SeedResult {
   readonly generations: number;
   /** Records that production clients received. */
   readonly deliveries: number;
+  readonly work: Readonly<WorkDone>;
   readonly schedule: Schedule;
   readonly loads: Loads;
   readonly violation: Violation | undefined;
@@ -136,6 +138,7 @@ class SeedRun {
       commits: this.#groups.commits,
       generations: this.#groups.generations,
       deliveries: this.#deliveries,
+      work: this.#world.work,
       schedule: this.#schedule,
       loads: this.#loads,
       violation: violations.first,

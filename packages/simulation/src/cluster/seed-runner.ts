@@ -7,6 +7,7 @@ import { type Schedule } from './faults/faults.ts';
 import { type ClientShare, type Loads } from './loads/loads.ts';
 import { WATCHDOG_SIGNAL } from './seed-watchdog.ts';
 import { drawnBy, type SeedResult } from './run-seed.ts';
+import { noWork } from './work-done.ts';
 
 /** A request to a child process. */
 export interface SeedJob {
@@ -131,6 +132,7 @@ function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
     commits: 0,
     generations: 0,
     deliveries: 0,
+    work: noWork(),
     schedule: given.schedule ?? drawn.schedule,
     loads: given.loads ?? drawn.loads,
     violation: {

@@ -42,6 +42,7 @@ export class Nemesis {
     for (const fault of faults) {
       this.#world.clock.after(fault.atMs, () => {
         if (this.#isHealing) return;
+        this.#world.work.faults++;
         const undo = this.#strike(fault, new SimPrng(fault.pick));
         if (undo !== undefined) this.#world.clock.after(fault.forMs, undo);
       });

@@ -156,6 +156,8 @@ export class RecordProducer {
       }
       this.#isKnown = this.#isPromised;
       this.#gaps = 0;
+      this.#world.work.records += batch.values.length;
+      this.#world.work.batches++;
       this.#history.acknowledgedAt(this.name, batch.values[0]!, outcome.receipt.baseOffset);
       this.#waiting = this.#waiting.filter((each) => each !== batch);
     }

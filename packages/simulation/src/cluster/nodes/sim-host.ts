@@ -98,6 +98,7 @@ export class SimHost {
     if (this.#current !== undefined) return;
     const { clock: worldClock, network, factory, violations } = this.#world;
     const number = ++this.#incarnations;
+    if (number > 1) this.#world.work.restarts++;
     worldClock.trace.note('start', this.id, number);
     const key = this.key;
     const prng = this.#prng.fork(`incarnation ${number}`);
@@ -301,6 +302,8 @@ export class SimHost {
       self: joined.self,
       send: (to, payload, lane) => {
         if (!incarnation.isAlive) return false;
+        this.#world.work.messages++;
+        if (payload[0] === PROBE_CHANNEL) this.#world.work.probes++;
         this.#noteVote(incarnation.key, payload);
         return joined.send(to, payload, lane);
       },
@@ -376,6 +379,7 @@ export class SimHost {
 }
 
 const RAFT_CHANNEL = 1;
+const PROBE_CHANNEL = 7;
 const CHANNEL_BYTES = 1;
 /** Message types after which a crash is useful. See packages/raft/src/message-codec.ts. */
 export const raftMessageTypes = {

@@ -11,6 +11,7 @@ import { ImageChecks } from '../checkers/image-checks.ts';
 import { SimHost } from './sim-host.ts';
 import { type ClusterTiming, type NodeFactory, type SimulatedNode } from './simulated-node.ts';
 import { Violations } from '../checkers/violations.ts';
+import { noWork } from '../work-done.ts';
 import { type WorldParts } from './world-parts.ts';
 
 export interface SimWorldOptions {
@@ -41,6 +42,7 @@ export class SimWorld {
   readonly images: ImageChecks;
   readonly initialVoters: VoterSet;
   readonly hosts: readonly SimHost[];
+  readonly work = noWork();
 
   constructor({ seed, voters, observers, factory, timing, keptEvents = 200 }: SimWorldOptions) {
     this.prng = new SimPrng(seed);
@@ -69,6 +71,7 @@ export class SimWorld {
       images: this.images,
       initialVoters: founders,
       timing: timing ?? simulatedTiming,
+      work: this.work,
       factory,
       committed: (topic, partition) => {
         for (const listener of this.#commitListeners) listener(topic, partition);

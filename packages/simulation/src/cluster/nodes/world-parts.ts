@@ -9,6 +9,7 @@ import { type ClusterChecks } from '../checkers/cluster-checks.ts';
 import { type ImageChecks } from '../checkers/image-checks.ts';
 import { type ClusterTiming, type NodeFactory } from './simulated-node.ts';
 import { type Violations } from '../checkers/violations.ts';
+import { type WorkDone } from '../work-done.ts';
 
 export interface WorldParts {
   readonly clock: SimClock;
@@ -19,6 +20,7 @@ export interface WorldParts {
   readonly images: ImageChecks;
   readonly initialVoters: VoterSet;
   readonly timing: ClusterTiming;
+  readonly work: WorkDone;
   readonly factory: NodeFactory;
   /** A node started to lead a partition or advanced its high watermark. */
   readonly committed: (topic: string, partition: number) => void;

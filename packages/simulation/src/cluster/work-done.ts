@@ -1,0 +1,39 @@
+// What runs have exercised. `make sim` reports it per minute of CPU time, because seeds and events say nothing about what was tested.
+
+export interface WorkDone {
+  /** Records acknowledged to producers whose history is checked. */
+  records: number;
+  /** The batches of these records. Production clients send each record as soon as they have it, so it counts as one. */
+  batches: number;
+  /** Faults of the schedule that were injected. */
+  faults: number;
+  /** Processes that started on the disk of an earlier one, or on its replacement. */
+  restarts: number;
+  /** Messages between nodes. */
+  messages: number;
+  /** The part of `messages` that probes for reachability. */
+  probes: number;
+}
+
+export const noWork = (): WorkDone => ({
+  records: 0,
+  batches: 0,
+  faults: 0,
+  restarts: 0,
+  messages: 0,
+  probes: 0,
+});
+
+export function addWork(total: WorkDone, more: Readonly<WorkDone>): void {
+  for (const key of Object.keys(total) as (keyof WorkDone)[]) total[key] += more[key];
+}
+
+/** One line with the rates of `work`, which took `processorMs` of CPU time. */
+export function describeWork(work: Readonly<WorkDone>, processorMs: number): string {
+  const rate = (count: number): number => Math.round((count * 60_000) / processorMs);
+  const probes = Math.round((100 * work.probes) / Math.max(1, work.messages));
+  return (
+    `per CPU minute: ${rate(work.records)} records in ${rate(work.batches)} batches, ${rate(work.faults)} faults, ` +
+    `${rate(work.restarts)} restarts; ${probes} % of the messages between nodes were probes`
+  );
+}
