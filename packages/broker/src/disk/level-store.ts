@@ -3,20 +3,23 @@
 //
 // After a write has failed for lack of disk space, LevelDB must not append to the same log file: a record after a partial record is lost at
 // the next start. The next write therefore reopens the database, which copies the readable part of that log into a new file and syncs it.
+// A write that finds no free file descriptor is repeated in the same way until it succeeds.
 //
 // Loading the library takes about 25 ms once. Opening a store with 10,000 small entries takes a few ms.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Iterator, Level as Database } from 'level';
 import {
   DiskError,
-  type DiskErrorCode,
   type KeyValueEntry,
   type KeyValueIterator,
   type KeyValueRange,
   type KeyValueStore,
   type KeyValueWrite,
 } from '@tidemark/core';
-import { diskError, errnoOf } from './node-disk-errors.ts';
+import { restoreCurrent } from './level-current.ts';
+import { levelError } from './level-errors.ts';
+import { errnoOf } from './node-disk-errors.ts';
 import { NodeDisk } from './node-disk.ts';
 
 type Level = Database<Uint8Array, Uint8Array>;
@@ -29,6 +32,9 @@ const GATHERED_BYTES = 1024 * 1024;
 /** Maximum read-ahead of an iterator. */
 const READ_AHEAD_BYTES = 64 * 1024;
 const READ_AHEAD_ENTRIES = 1000;
+/** The lowest limit that LevelDB accepts. Its default is 1,000. */
+const MAX_OPEN_FILES = 74;
+const NO_DESCRIPTOR_BACKOFF_MS = 100;
 
 interface WaitingWrite {
   readonly kind: 'write';
@@ -63,12 +69,13 @@ export class LevelStore implements KeyValueStore {
   }
 
   /**
-   * Opens the store in its own folder and creates the folder if needed. Throws ELOCKED if this or another process has the store open. When
-   * this method resolves, the store is durable.
+   * Opens the store in its own folder and creates the folder if needed. Throws ELOCKED if this or another process has the store open, and
+   * EBADMSG if its files are damaged. When this method resolves, the store is durable.
    */
   static async open(folder: string): Promise<LevelStore> {
     const disk = new NodeDisk(folder);
     await disk.makeDirectory('');
+    await restoreCurrent(disk, disk.root);
     // Loaded on first use, so that processes without a store do not pay for it.
     const { Level: Library } = await import('level');
     const level: Level = new Library(disk.root, {
@@ -77,6 +84,7 @@ export class LevelStore implements KeyValueStore {
       compression: false,
       writeBufferSize: WRITE_BUFFER_BYTES,
       cacheSize: 1024 * 1024,
+      maxOpenFiles: MAX_OPEN_FILES,
     });
     await opened(level, disk.root);
     return new LevelStore(level, disk.root);
@@ -172,7 +180,12 @@ export class LevelStore implements KeyValueStore {
   async #writeWaiting(): Promise<void> {
     this.#writing = true;
     const gathered = this.#gathered();
-    const failure = this.#failure ?? (await this.#writeNow(gathered));
+    let failure = this.#failure ?? (await this.#writeNow(gathered));
+    while (failure?.code === 'EMFILE' && this.#closing === undefined) {
+      this.#isOutdated = true;
+      await sleep(NO_DESCRIPTOR_BACKOFF_MS);
+      failure = await this.#writeNow(gathered);
+    }
     this.#writing = false;
     this.#isOutdated = failure?.code === 'ENOSPC';
     this.#failure = this.#isOutdated ? undefined : failure;
@@ -297,8 +310,7 @@ async function opened(level: Level, folder: string): Promise<void> {
   try {
     await level.open();
   } catch (error) {
-    // abstract-level wraps the actual error in a generic one ("database failed to open").
-    throw levelError(error instanceof Error ? (error.cause ?? error) : error, folder, 'open');
+    throw levelError(error, folder, 'open');
   }
   // LevelDB renames its CURRENT file into place without syncing the folder.
   try {
@@ -312,27 +324,4 @@ async function opened(level: Level, folder: string): Promise<void> {
 /** Returns a plain Uint8Array, because some Buffer methods behave differently (`slice` shares the memory). */
 function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-/** LevelDB's messages end with the text of the system error and have no errno. */
-const codeByMessage: readonly (readonly [RegExp, DiskErrorCode])[] = [
-  [/No space left on device|Disk quota exceeded/, 'ENOSPC'],
-  [/Read-only file system/, 'EROFS'],
-  [/Permission denied|Operation not permitted/, 'EACCES'],
-  [/Too many open files/, 'EMFILE'],
-  [/No such file or directory/, 'ENOENT'],
-];
-const codeByLevelCode: Readonly<Record<string, DiskErrorCode>> = {
-  LEVEL_LOCKED: 'ELOCKED',
-  LEVEL_DATABASE_NOT_OPEN: 'EINVAL',
-  LEVEL_ITERATOR_NOT_OPEN: 'EINVAL',
-};
-
-function levelError(error: unknown, folder: string, operation: string): DiskError {
-  if (error instanceof DiskError) return error;
-  const byMessage = codeByMessage.find(([pattern]) => error instanceof Error && pattern.test(error.message));
-  const code = byMessage?.[1] ?? codeByLevelCode[errnoOf(error) ?? ''];
-  return code === undefined
-    ? diskError(error, folder, operation)
-    : new DiskError(code, folder, operation, { cause: error });
 }

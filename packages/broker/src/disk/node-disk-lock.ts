@@ -2,11 +2,12 @@
 // file. The kernel releases it when the process exits for any reason, so that locks never become stale. LevelDB itself rejects a second
 // opener in the same process. Loading the library takes about 25 ms once, and opening the database about 4 ms.
 
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 // `import type` is required: with an inline `type`, the compiled module would load the library at startup.
 import type { Level } from 'level';
-import { DiskError, type DirectoryLock } from '@tidemark/core';
-import { diskError, errnoOf } from './node-disk-errors.ts';
+import type { DirectoryLock } from '@tidemark/core';
+import { levelError } from './level-errors.ts';
 
 /** The folder that contains the lock. `list` does not return it. */
 export const LOCK_NAME = '.lock';
@@ -22,18 +23,24 @@ export async function acquireLock(folder: string, path: string): Promise<Directo
     cacheSize: 8 * 1024,
   });
   try {
-    await level.open();
+    await level.open().catch(async (error: unknown) => {
+      if (levelError(error, path, 'lockDirectory').code === 'ELOCKED') throw error;
+      await clear(level.location).catch(() => {
+        throw error;
+      });
+      await level.open();
+    });
   } catch (error) {
-    throw lockError(error, path);
+    throw levelError(error, path, 'lockDirectory');
   }
   return new LevelLock(level, path);
 }
 
-function lockError(error: unknown, path: string): DiskError {
-  // abstract-level wraps the actual error in a generic one ("database failed to open").
-  const cause = error instanceof Error ? (error.cause ?? error) : error;
-  if (errnoOf(cause) === 'LEVEL_LOCKED') return new DiskError('ELOCKED', path, 'lockDirectory', { cause });
-  return diskError(cause, path, 'lockDirectory');
+/** The database has no data, so a damaged one is replaced. LOCK stays, because another process may have locked it in the meantime. */
+async function clear(location: string): Promise<void> {
+  for (const name of await readdir(location)) {
+    if (name !== 'LOCK') await rm(join(location, name), { force: true });
+  }
 }
 
 class LevelLock implements DirectoryLock {
@@ -48,7 +55,7 @@ class LevelLock implements DirectoryLock {
 
   release(): Promise<void> {
     this.#released ??= this.#level.close().catch((error: unknown) => {
-      throw lockError(error, this.#path);
+      throw levelError(error, this.#path, 'lockDirectory');
     });
     return this.#released;
   }

@@ -58,7 +58,7 @@ export class NodeDisk implements Disk {
     for (const entry of found) {
       if (entry.name === LOCK_NAME) continue;
       const directory = entry.isSymbolicLink()
-        ? await leadsToDirectory(join(absolute, entry.name))
+        ? await translated(leadsToDirectory(join(absolute, entry.name)), path, 'list')
         : entry.isDirectory();
       entries.push({ name: entry.name, kind: directory ? 'directory' : 'file' });
     }

@@ -6,10 +6,11 @@
 //   created, renamed and removed names   only after `syncDirectory()` on the directory that contains them
 // After a failed `sync()` the kernel may have dropped the dirty pages. Never rely on a later sync of the same file.
 
-/** Named after errno. Errors without a matching name are `EIO`. */
+/** Named after errno. `EBADMSG`: the stored data is corrupt. Errors without a matching name are `EIO`. */
 export type DiskErrorCode =
-  'ENOENT' | 'EEXIST' | 'ENOSPC' | 'EIO' | 'EACCES' | 'EROFS' | 'EMFILE' | 'ELOCKED' | 'EINVAL';
+  'ENOENT' | 'EEXIST' | 'ENOSPC' | 'EIO' | 'EACCES' | 'EROFS' | 'EMFILE' | 'ELOCKED' | 'EINVAL' | 'EBADMSG';
 
+/** The message includes that of the cause, unless the code already says the same. */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
   readonly code: DiskErrorCode;
@@ -18,11 +19,16 @@ export class DiskError extends Error {
   readonly operation: string;
 
   constructor(code: DiskErrorCode, path: string, operation: string, options?: { readonly cause?: unknown }) {
-    super(`${operation} ${path}: ${code}`, options);
+    super(`${operation} ${path}: ${code}${detailOf(options?.cause, code)}`, options);
     this.code = code;
     this.path = path;
     this.operation = operation;
   }
+}
+
+function detailOf(cause: unknown, code: DiskErrorCode): string {
+  if (cause instanceof DiskError) return detailOf(cause.cause, code);
+  return cause instanceof Error && !cause.message.startsWith(`${code}:`) ? ` (${cause.message})` : '';
 }
 
 export interface DiskFile {

@@ -5,7 +5,7 @@ import { DiskError, TidemarkError } from '@tidemark/core';
 /**
  * - `full`: no space left (ENOSPC, also used for EDQUOT). The partial write is reverted, nothing was acknowledged, and the operation can be
  *   repeated once there is room.
- * - `refused`: the system did not open or find a file (permissions, too many open files). Only the log concerned cannot be opened.
+ * - `refused`: the system did not open or find a file (permissions). Only the log concerned cannot be opened.
  * - `failed`: the disk cannot be trusted and the folder goes offline permanently. A failed sync always belongs here, regardless of its
  *   error code: the kernel may have dropped the data, and another sync would succeed without it (Rebello et al., ATC'20).
  */
@@ -23,6 +23,7 @@ export function diskFailure({ code, operation }: DiskError): DiskFailure {
     case 'EINVAL':
       return 'refused';
     case 'EIO':
+    case 'EBADMSG':
     case 'EROFS':
     case 'ELOCKED':
       return 'failed';
@@ -52,7 +53,8 @@ export function saysRefused(thrown: unknown): boolean {
 /** Converts a disk error to the error type of this package. Bugs are passed through unchanged. */
 export function storageError(error: unknown): Error {
   if (error instanceof DiskError) {
-    const message = isDiskFull(error) ? DISK_FULL_MESSAGE : `The disk failed: ${error.message}.`;
+    const what = diskFailure(error) === 'failed' ? 'The disk failed' : 'A file cannot be used';
+    const message = isDiskFull(error) ? DISK_FULL_MESSAGE : `${what}: ${error.message}.`;
     return new TidemarkError('KAFKA_STORAGE_ERROR', message, { cause: error });
   }
   return error instanceof Error ? error : new Error(String(error));

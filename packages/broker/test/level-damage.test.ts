@@ -1,0 +1,82 @@
+// The two LevelDB databases of a node, its lock and its metadata store, with each of their files missing, empty, truncated and zeroed.
+
+import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { DiskError } from '@tidemark/core';
+import { LevelStore } from '../src/disk/level-store.ts';
+import { NodeDisk } from '../src/disk/node-disk.ts';
+import { diskError } from '../src/disk/node-disk-errors.ts';
+
+const damages: Readonly<Record<string, (path: string) => Promise<void>>> = {
+  missing: (path) => rm(path),
+  empty: (path) => truncate(path),
+  truncated: async (path) => truncate(path, (await readFile(path)).length >> 1),
+  zeroed: async (path) => writeFile(path, Buffer.alloc((await readFile(path)).length)),
+};
+const KEY = Uint8Array.of(1);
+const VALUE = Uint8Array.of(2);
+
+describe('a damaged LevelDB database', () => {
+  let root: string;
+  beforeEach(async () => {
+    root = await mkdtemp(join(tmpdir(), 'tidemark-level-'));
+  });
+  afterEach(() => rm(root, { recursive: true, force: true }));
+
+  for (const [what, damage] of Object.entries(damages)) {
+    it(`is replaced if it is the lock and a file is ${what}`, async () => {
+      const disk = new NodeDisk(root);
+      await (await disk.lockDirectory('')).release();
+      for (const kind of [/^CURRENT$/, /^MANIFEST/, /\.log$/, /^LOCK$/]) {
+        const names = await readdir(join(root, '.lock'));
+        await damage(
+          join(
+            root,
+            '.lock',
+            names.find((name) => kind.test(name))!,
+          ),
+        );
+        const lock = await disk.lockDirectory('');
+        expect(await disk.lockDirectory('').catch((cause: unknown) => cause)).to.include({ code: 'ELOCKED' });
+        await lock.release();
+      }
+    });
+
+    it(`keeps the data of a store or reports the damage if a file is ${what}`, async () => {
+      const intact = join(root, 'intact');
+      const first = await LevelStore.open(intact);
+      await first.write([{ key: KEY, value: VALUE }], { sync: true });
+      await first.close();
+      // Opening moves the value from LevelDB's log into a table.
+      await (await LevelStore.open(intact)).close();
+      for (const name of await readdir(intact)) {
+        const folder = join(root, name);
+        await cp(intact, folder, { recursive: true });
+        await damage(join(folder, name));
+        const found = await LevelStore.open(folder)
+          .then((store) => store.get(KEY).finally(() => store.close()))
+          .catch((cause: unknown) => cause);
+        if (!/^MANIFEST|\.ldb$/.test(name)) expect(found, name).to.deep.equal(VALUE);
+        else
+          expect(found, name)
+            .to.be.instanceOf(DiskError)
+            .and.to.have.property('message')
+            .that.matches(/EBADMSG \(.+\)/);
+      }
+    });
+  }
+});
+
+describe('a disk error', () => {
+  const system = (code: string, text: string): Error =>
+    Object.assign(new Error(`${code}: ${text}`), { code });
+
+  it('has the message of the system if its code is only similar', () => {
+    expect(diskError(system('ESTALE', 'stale file handle'), 'a', 'read').message).to.equal(
+      'read a: EIO (ESTALE: stale file handle)',
+    );
+    expect(diskError(system('EIO', 'i/o error'), 'a', 'read').message).to.equal('read a: EIO');
+  });
+});
