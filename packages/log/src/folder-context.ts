@@ -14,6 +14,8 @@ import { SegmentIndexCache } from './index/segment-index-cache.ts';
 import { TailBudget } from './read/tail-cache.ts';
 
 const MIB = 1024 * 1024;
+/** Number of files that stay open for the next reader. */
+const MAX_IDLE_FILES = 256;
 
 export interface FolderSettings {
   /** Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the batch. */
@@ -30,8 +32,10 @@ export interface FolderSettings {
   readonly indexCacheBytes?: number | undefined;
   /** Memory for search indexes, in bytes. Nothing is used before the first search. Default: 64 MiB. */
   readonly searchIndexCacheBytes?: number | undefined;
-  /** Maximum number of unused file handles to keep open. Default: 256. */
-  readonly maxIdleFiles?: number | undefined;
+  /** Maximum number of file descriptors, at least 4. Beyond it, the least recently used file is synced and closed. Default: 2,048. */
+  readonly maxOpenFiles?: number | undefined;
+  /** The partition whose disk operations do not queue behind those of the others. */
+  readonly urgentPartition?: string | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
   /** Whether to check the CRC of batches read from disk. Default: true. */
@@ -80,7 +84,7 @@ export class FolderContext implements LogContext {
     this.clock = clock;
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
-    this.files = new OpenFiles(disk, settings.maxIdleFiles ?? 256);
+    this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.tailBudget = new TailBudget(settings.tailBytes ?? 64 * MIB);
     this.limits = {
       maxWriteBytes: settings.maxWriteBytes ?? 8 * MIB,

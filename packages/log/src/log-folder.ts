@@ -18,6 +18,7 @@ import {
 import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './recovery/clean-shutdown.ts';
 import type { CleanablePart } from './compaction/cleanable-part.ts';
 import type { CleaningReport } from './compaction/log-compaction.ts';
+import { DescriptorCache } from './disk/descriptor-cache.ts';
 import { FolderCheckpoints } from './disk/folder-checkpoints.ts';
 import { FolderContext, type FolderEvents, type FolderSettings } from './folder-context.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
@@ -31,12 +32,14 @@ import {
   type PartitionName,
 } from './partition-name.ts';
 import { recoverLog } from './recovery/recovery.ts';
+import { Semaphore } from './semaphore.ts';
 import { writeFully } from './disk/write-fully.ts';
 
 const ROOM_PROBE = 'room-probe';
 const ROOM_PROBE_BYTES = 1024 * 1024;
-/** Number of logs to close concurrently. Each has a few open files. */
-const CLOSING_AT_ONCE = 16;
+/** Number of logs that are opened or closed concurrently. Each has a few open files and a buffer of up to 1 MiB. */
+const LOGS_AT_ONCE = 32;
+const DEFAULT_MAX_OPEN_FILES = 2_048;
 
 export interface LogFolderOptions extends FolderSettings, FolderEvents {
   readonly disk: Disk;
@@ -71,6 +74,7 @@ export class LogFolder {
    * unclean.
    */
   readonly #untouched = new Set<string>();
+  readonly #turns = new Semaphore(LOGS_AT_ONCE);
   readonly #timers = new Set<Timer>();
   /** The running check. Two concurrent ones would remove each other's file. */
   #probe: Promise<boolean> | undefined;
@@ -95,9 +99,22 @@ export class LogFolder {
 
   /** Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk error. */
   static async open(options: LogFolderOptions): Promise<LogFolder> {
-    const { disk, directory } = options;
-    await disk.makeDirectory(directory);
-    const lock = await disk.lockDirectory(directory);
+    const { directory, clock, urgentPartition, maxOpenFiles = DEFAULT_MAX_OPEN_FILES } = options;
+    await options.disk.makeDirectory(directory);
+    const lock = await options.disk.lockDirectory(directory);
+    let folder: LogFolder | undefined;
+    const disk = new DescriptorCache(options.disk, clock, {
+      maxOpenFiles,
+      urgentDirectory: urgentPartition === undefined ? undefined : `${directory}/${urgentPartition}`,
+      onFailure: (cause) => {
+        if (folder !== undefined) folder.#context.goOffline(cause);
+      },
+      onExhausted: (cause) =>
+        options.onWarning?.(
+          'The process has no file descriptors left, so reads and writes wait. Raise the limit of open files (ulimit -n).',
+          cause,
+        ),
+    });
     try {
       // A killed process may have replaced files without syncing their names. What is read here counts as durable.
       await disk.syncDirectory(directory);
@@ -107,7 +124,12 @@ export class LogFolder {
         options.onWarning?.(`${path} cannot be read; the logs are checked from their beginnings.`);
       });
       const marker = await takeCleanShutdown(disk, directory);
-      const folder = new LogFolder(options, lock, damaged.length > 0 ? undefined : marker, checkpoints);
+      folder = new LogFolder(
+        { ...options, disk },
+        lock,
+        damaged.length > 0 ? undefined : marker,
+        checkpoints,
+      );
       await folder.#findPartitions();
       for (const name of folder.#hosted.keys()) folder.#untouched.add(name);
       checkpoints.noteUnknown(folder.#hosted.keys());
@@ -180,13 +202,13 @@ export class LogFolder {
    * - INVALID_TOPIC_EXCEPTION if the name is invalid
    * - INCONSISTENT_TOPIC_ID if the directory belongs to another topic
    * - CORRUPT_MESSAGE if synced data is corrupt, so that the log end cannot be determined
-   * - KAFKA_STORAGE_ERROR for disk errors. A failed disk takes the folder offline. A full disk, missing permissions and too many open files
+   * - KAFKA_STORAGE_ERROR for disk errors. A failed disk takes the folder offline. A full disk and missing permissions
    *   do not, and the call can be repeated.
    */
   openPartition(name: string, topicId: TopicId, config: LogConfig): Promise<PartitionLog> {
     const known = this.#logs.get(name);
     if (known !== undefined) return known;
-    const opening = this.#openPartition(name, topicId, config);
+    const opening = this.#turns.run(() => this.#openPartition(name, topicId, config));
     this.#logs.set(name, opening);
     opening.catch(() => this.#logs.delete(name));
     return opening;
@@ -351,15 +373,9 @@ export class LogFolder {
   /** Closes all logs, a few at a time, even if some fail. Then throws the first error. */
   async #closeLogs(): Promise<void> {
     await Promise.allSettled(this.#logs.values());
-    const logs = [...this.#open.values()];
-    const errors: unknown[] = [];
-    for (let from = 0; from < logs.length; from += CLOSING_AT_ONCE) {
-      const closing = logs.slice(from, from + CLOSING_AT_ONCE).map((log) => log.close());
-      for (const result of await Promise.allSettled(closing)) {
-        if (result.status === 'rejected') errors.push(result.reason);
-      }
-    }
-    if (errors.length > 0) throw storageError(errors[0]);
+    const closing = [...this.#open.values()].map((log) => this.#turns.run(() => log.close()));
+    const failed = (await Promise.allSettled(closing)).find((result) => result.status === 'rejected');
+    if (failed !== undefined) throw storageError(failed.reason);
   }
 
   /** Creates the partition's directory, or checks that it belongs to the topic. */

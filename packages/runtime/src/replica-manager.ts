@@ -136,7 +136,7 @@ export interface ReplicaManagerOptions {
 const TICKS_IN_LAG_TIME = 20;
 const MIN_TICK_MS = 10;
 const MAX_TICK_MS = 250;
-/** Interval for retrying logs that the operating system refuses to open, e.g. missing permissions or too many open files. */
+/** Interval for retrying logs that the operating system refuses to open, e.g. because of missing permissions. */
 const OPEN_AGAIN_MS = 10_000;
 /** Interval of the isolation check, in ms. Isolation is also checked on every append and acknowledgement. */
 const ISOLATION_CHECK_MS = 200;

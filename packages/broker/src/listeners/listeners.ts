@@ -28,7 +28,7 @@ import {
 } from '@tidemark/rpc';
 import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
 import type { Logger } from 'pino';
-import { maxClientDescriptor, processLimits } from './client-descriptors.ts';
+import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
 import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
 import { largestPeerMessageBytes } from '../network/peer-limits.ts';
 import { PeerListener } from '../network/peer-listener.ts';

@@ -25,6 +25,7 @@ import { MetricsPage } from '../metrics/metrics-page.ts';
 import { ReplicationMetrics } from '../metrics/replication-metrics.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
 import { StorageMetrics } from '../metrics/storage-metrics.ts';
+import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { NodeClock } from './node-clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { NodePrng } from './node-prng.ts';
@@ -114,6 +115,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         ...{ clock, prng, log, failure, codecs: nodeCodecs() },
         disk: diskAt(folder),
         directory: folder,
+        maxOpenFiles: maxLogDescriptors(processLimits()),
         openStore: () => storeAt(join(folder, METADATA_STORE_NAME)),
         openNetwork: (peers) => {
           network = openPeerNetwork(

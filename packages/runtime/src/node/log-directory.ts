@@ -13,6 +13,8 @@ export const METADATA_STORE_NAME = 'metadata';
 /** The log directory itself, relative to the Disk's root. */
 const ROOT = '.';
 const PROGRESS_EVERY_MS = 1_000;
+const RESTORE_OR_EMPTY =
+  'restore it from a backup or, if other nodes have the data, empty the directory so that this node copies it again';
 
 export interface FoundDirectory {
   readonly meta: MetaProperties;
@@ -61,6 +63,8 @@ export function openLogFolder(
     ...folder,
     ...{ disk, clock, prng, codecs, onDiskFull },
     directory: ROOT,
+    maxOpenFiles: ports.maxOpenFiles,
+    urgentPartition: METADATA_LOG_NAME,
     onOffline: (cause) => {
       onOffline(cause);
       failure.raise(cause, 'the log directory has failed and cannot be written; the process exits');
@@ -112,6 +116,22 @@ export function startupFailure(cause: unknown, directory: string): unknown {
       `stop that process, ${elsewhere}`,
       { cause },
     );
+  }
+  if (cause.code === 'EBADMSG') {
+    return new StartupError(
+      `the directory ${directory} has a damaged file (${cause.message})`,
+      RESTORE_OR_EMPTY,
+      { cause },
+    );
+  }
+  if (cause.code === 'EMFILE' || cause.code === 'ENOSPC') {
+    const remedy =
+      cause.code === 'EMFILE'
+        ? 'raise the limit of open files (ulimit -n)'
+        : `free or add disk space, ${elsewhere}`;
+    return new StartupError(`the directory ${directory} cannot be used (${cause.message})`, remedy, {
+      cause,
+    });
   }
   const mayNot = cause.code === 'EACCES' || cause.code === 'EROFS';
   return new StartupError(

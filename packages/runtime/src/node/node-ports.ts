@@ -16,6 +16,8 @@ export interface NodePorts {
   readonly disk: Disk;
   /** The path of the log directory, for error messages. */
   readonly directory: string;
+  /** Maximum number of file descriptors for the log directory, see `FolderSettings`. */
+  readonly maxOpenFiles?: number | undefined;
   readonly codecs: Codecs;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;

@@ -1,21 +1,31 @@
-// Keeps file descriptors free for log files and connections between nodes. Without any left, a node cannot create segments and exits, and its
-// clients then fill up the next node.
+// Divides the file descriptors of the process between log files, clients, and the rest, such as connections between nodes.
 
 import { readFileSync } from 'node:fs';
 
 /** Descriptors that clients cannot use: this part of the limit, up to a maximum. */
 const RESERVED = 0.2;
 const MAX_RESERVED = 1_000;
+/** The part of the limit that the log directory may use. */
+const LOG_FILES = 0.25;
+
+/** The maximum number of descriptors for the log directory. Undefined if the limit of the process is not known. */
+export function maxLogDescriptors(limits: string): number | undefined {
+  const limit = openFilesLimit(limits);
+  return limit === undefined ? undefined : Math.max(4, Math.floor(limit * LOG_FILES));
+}
 
 /**
  * Returns the highest file descriptor for connections of clients. The system always assigns the lowest free one, so a higher one shows how many
  * are in use. `limits` is the content of `/proc/self/limits`.
  */
 export function maxClientDescriptor(limits: string): number {
+  const limit = openFilesLimit(limits);
+  return limit === undefined ? Infinity : limit - Math.min(MAX_RESERVED, Math.ceil(limit * RESERVED));
+}
+
+function openFilesLimit(limits: string): number | undefined {
   const limit = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
-  return limit === undefined
-    ? Infinity
-    : Number(limit) - Math.min(MAX_RESERVED, Math.ceil(Number(limit) * RESERVED));
+  return limit === undefined ? undefined : Number(limit);
 }
 
 /** The limits of this process, or an empty string if the system does not provide them. */

@@ -1,0 +1,179 @@
+// An open file that can lose its descriptor between operations, and opens its path again when it needs one. Contract: written data is synced
+// before the descriptor is closed. The kernel may otherwise forget a failed writeback, and a sync through the next descriptor would succeed.
+
+import { DiskError, invariant, type DiskFile } from '@tidemark/core';
+
+type OpenMode = 'read' | 'write' | 'create';
+
+/** What a file needs from its `DescriptorCache`. */
+export interface Descriptors {
+  /** Runs the operation when it is its turn. */
+  run<T>(file: CachedFile, operation: () => Promise<T>): Promise<T>;
+  acquire(file: CachedFile, mode: OpenMode): Promise<DiskFile>;
+  used(file: CachedFile): void;
+  closed(file: CachedFile): void;
+  failed(cause: unknown): void;
+}
+
+export class CachedFile implements DiskFile {
+  readonly path: string;
+  /** The path may no longer name this file, so it must keep its descriptor. */
+  isPinned = false;
+  readonly #descriptors: Descriptors;
+  #mode: OpenMode;
+  #descriptor: DiskFile | undefined;
+  #attaching: Promise<DiskFile> | undefined;
+  #evicting: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+  #onIdle: (() => void) | undefined;
+  /** Number of operations that were requested and have not ended, and of those that use the descriptor now. */
+  #pending = 0;
+  #running = 0;
+  /** Number of writes and truncations so far, and of those that a sync has covered. */
+  #changes = 0;
+  #syncedChanges = 0;
+  /** The error of a failed sync, which is never repeated. */
+  #failure: { readonly cause: unknown } | undefined;
+
+  constructor(path: string, mode: OpenMode, descriptors: Descriptors) {
+    this.path = path;
+    this.#mode = mode;
+    this.#descriptors = descriptors;
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.#run('read', () => this.#use((file) => file.read(into, position)));
+  }
+
+  write(parts: readonly Uint8Array[], position: number): Promise<number> {
+    return this.#run('write', () => this.#use((file) => file.write(parts, position), true));
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return this.#run('truncate', () => this.#use((file) => file.truncate(sizeBytes), true));
+  }
+
+  sizeBytes(): Promise<number> {
+    return this.#run('size', () => this.#use((file) => file.sizeBytes()));
+  }
+
+  sync(): Promise<void> {
+    return this.#run('sync', async () => {
+      if (this.#evicting !== undefined) await this.#evicting;
+      if (this.#failure !== undefined) throw this.#failure.cause;
+      const isEvicted = this.#descriptor === undefined;
+      if (isEvicted && this.#changes > 0 && this.#syncedChanges === this.#changes) return;
+      await this.#use((file) => this.#sync(file));
+    });
+  }
+
+  /** Waits for the operations that were requested before. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  get isEvictable(): boolean {
+    return this.#descriptor !== undefined && this.#running === 0 && !this.isPinned;
+  }
+
+  /** Gets the first descriptor. */
+  attach(): Promise<void> {
+    return this.#use(() => Promise.resolve());
+  }
+
+  /** Gets a descriptor and keeps it. If that fails, the next operation reports why. */
+  async pin(): Promise<void> {
+    this.isPinned = true;
+    if (this.#closing !== undefined && this.#pending === 0) return;
+    this.#pending += 1;
+    await Promise.allSettled([this.attach()]);
+    this.#ended();
+  }
+
+  /** Closes the descriptor. A failure is reported to the cache, and by every later sync. */
+  evict(): Promise<void> {
+    const file = this.#descriptor;
+    invariant(file !== undefined && this.isEvictable, 'an evicted file is idle', { path: this.path });
+    this.#descriptor = undefined;
+    this.#evicting = this.#detach(file).finally(() => {
+      this.#evicting = undefined;
+    });
+    return this.#evicting;
+  }
+
+  async #detach(file: DiskFile): Promise<void> {
+    try {
+      try {
+        if (this.#changes > this.#syncedChanges) await this.#sync(file);
+      } finally {
+        await file.close();
+      }
+    } catch (cause) {
+      this.#failure ??= { cause };
+      this.#descriptors.failed(cause);
+    }
+  }
+
+  async #sync(file: DiskFile): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure.cause;
+    const changes = this.#changes;
+    try {
+      await file.sync();
+    } catch (cause) {
+      this.#failure = { cause };
+      throw cause;
+    }
+    this.#syncedChanges = Math.max(this.#syncedChanges, changes);
+  }
+
+  async #run<T>(name: string, operation: () => Promise<T>): Promise<T> {
+    if (this.#closing !== undefined) throw new DiskError('EINVAL', this.path, name);
+    this.#pending += 1;
+    try {
+      return await this.#descriptors.run(this, operation);
+    } finally {
+      this.#ended();
+    }
+  }
+
+  #ended(): void {
+    this.#pending -= 1;
+    if (this.#pending === 0) this.#onIdle?.();
+  }
+
+  async #use<T>(operation: (file: DiskFile) => Promise<T>, isChange = false): Promise<T> {
+    this.#running += 1;
+    try {
+      const file = this.#descriptor ?? (await (this.#attaching ??= this.#attach()));
+      this.#descriptors.used(this);
+      return await operation(file);
+    } finally {
+      this.#running -= 1;
+      if (isChange) this.#changes += 1;
+    }
+  }
+
+  async #attach(): Promise<DiskFile> {
+    try {
+      if (this.#evicting !== undefined) await this.#evicting;
+      this.#descriptor = await this.#descriptors.acquire(this, this.#mode);
+      // If the file disappears, it must not come back empty.
+      if (this.#mode === 'create') this.#mode = 'write';
+      return this.#descriptor;
+    } finally {
+      this.#attaching = undefined;
+    }
+  }
+
+  async #close(): Promise<void> {
+    while (this.#pending > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
+    const file = this.#descriptor;
+    this.#descriptor = undefined;
+    try {
+      await (file?.close() ?? this.#evicting);
+    } finally {
+      this.#descriptors.closed(this);
+    }
+  }
+}

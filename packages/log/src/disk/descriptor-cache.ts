@@ -1,0 +1,210 @@
+// A Disk on which any number of files can be open with a limited number of file descriptors, like PostgreSQL's virtual file descriptors.
+// Contract: a file needs a descriptor only during an operation, and the least recently used one is closed to make room. Operations wait while
+// the process has no descriptors left: they never fail with EMFILE.
+
+import {
+  DiskError,
+  invariant,
+  type Clock,
+  type DirectoryEntry,
+  type DirectoryLock,
+  type Disk,
+  type DiskFile,
+  type FileStat,
+} from '@tidemark/core';
+import { Semaphore } from '../semaphore.ts';
+import { CachedFile, type Descriptors } from './cached-file.ts';
+
+export interface DescriptorCacheOptions {
+  /** Maximum number of descriptors, at least 4. Files that are renamed or removed while they are open can exceed it. */
+  readonly maxOpenFiles: number;
+  /** Operations on files in this directory do not queue behind others. */
+  readonly urgentDirectory: string | undefined;
+  /** A file could not be synced or closed when it lost its descriptor. Data that was written to it may be lost. */
+  readonly onFailure: (cause: unknown) => void;
+  /** Operations wait because the process has no descriptors left. Called at most once a minute. */
+  readonly onExhausted: (cause: DiskError) => void;
+}
+
+/** More operations would only wait in the thread pool, where an urgent one cannot overtake them. */
+const MAX_OPERATIONS = 64;
+const EXHAUSTED_BACKOFF_MS = 100;
+const EXHAUSTED_REPORT_MS = 60_000;
+
+const parentOf = (path: string): string => path.slice(0, Math.max(path.lastIndexOf('/'), 0));
+
+export class DescriptorCache implements Disk {
+  readonly #disk: Disk;
+  readonly #clock: Clock;
+  readonly #options: DescriptorCacheOptions;
+  /** Fewer operations run than there are descriptors, so an operation never waits for another one's descriptor. */
+  readonly #operations: Semaphore;
+  /** The rest of the limit is for operations on directories, which use a descriptor while they run. */
+  readonly #maxFileDescriptors: number;
+  /** The files that have a descriptor or are getting one, least recently used first. */
+  readonly #attached = new Set<CachedFile>();
+  /** The open files by their path and by each directory above it. */
+  readonly #files = new Map<string, Set<CachedFile>>();
+  /** The paths of each rename and removal in progress. */
+  readonly #changes = new Set<readonly string[]>();
+  #reportedMs = -Infinity;
+
+  constructor(disk: Disk, clock: Clock, options: DescriptorCacheOptions) {
+    const { maxOpenFiles } = options;
+    invariant(maxOpenFiles >= 4, 'a log folder has at least 4 file descriptors', { maxOpenFiles });
+    const operations = Math.min(MAX_OPERATIONS, Math.floor(maxOpenFiles / 4));
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#options = options;
+    this.#operations = new Semaphore(operations);
+    this.#maxFileDescriptors = maxOpenFiles - operations;
+  }
+
+  open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
+    return this.#run(path, async () => {
+      const file = new CachedFile(path, mode, this.#descriptors);
+      const keys = this.#register(file);
+      // It is not known whether the path still names this file afterwards.
+      for (const paths of this.#changes) if (paths.some((each) => keys.includes(each))) file.isPinned = true;
+      try {
+        await file.attach();
+      } catch (error) {
+        this.#unregister(file);
+        throw error;
+      }
+      return file;
+    });
+  }
+
+  list(path: string): Promise<readonly DirectoryEntry[]> {
+    return this.#run(path, () => this.#withDescriptor(() => this.#disk.list(path)));
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    let attempts = 0;
+    const make = async (): Promise<void> => {
+      attempts += 1;
+      await this.#disk.makeDirectory(path);
+      // An earlier attempt may have created the directory without syncing its name.
+      if (attempts > 1) await this.#disk.syncDirectory(parentOf(path));
+    };
+    return this.#run(path, () => this.#withDescriptor(make));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#change([from, to], () => this.#disk.rename(from, to));
+  }
+
+  removeFile(path: string): Promise<void> {
+    return this.#change([path], () => this.#disk.removeFile(path));
+  }
+
+  removeTree(path: string): Promise<void> {
+    return this.#change([path], () => this.#withDescriptor(() => this.#disk.removeTree(path)));
+  }
+
+  stat(path: string): Promise<FileStat | undefined> {
+    return this.#run(path, () => this.#disk.stat(path));
+  }
+
+  setModified(path: string, modifiedMs: number): Promise<void> {
+    return this.#run(path, () => this.#disk.setModified(path, modifiedMs));
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    // EMFILE comes from opening the directory, so this does not repeat a failed fsync.
+    return this.#run(path, () => this.#withDescriptor(() => this.#disk.syncDirectory(path)));
+  }
+
+  lockDirectory(path: string): Promise<DirectoryLock> {
+    return this.#disk.lockDirectory(path);
+  }
+
+  readonly #descriptors: Descriptors = {
+    run: (file, operation) => this.#run(file.path, operation),
+    acquire: async (file, mode) => {
+      this.#attached.add(file);
+      try {
+        if (this.#attached.size > this.#maxFileDescriptors) await this.#evict();
+        return await this.#withDescriptor(() => this.#disk.open(file.path, mode));
+      } catch (error) {
+        this.#attached.delete(file);
+        throw error;
+      }
+    },
+    used: (file) => {
+      if (this.#attached.delete(file)) this.#attached.add(file);
+    },
+    closed: (file) => this.#unregister(file),
+    failed: (cause) => this.#options.onFailure(cause),
+  };
+
+  #run<T>(path: string, operation: () => Promise<T>): Promise<T> {
+    const { urgentDirectory } = this.#options;
+    return this.#operations.run(operation, urgentDirectory !== undefined && path.startsWith(urgentDirectory));
+  }
+
+  /** Open files at or below the paths cannot be opened again afterwards, so they keep a descriptor until they are closed. */
+  #change(paths: readonly string[], change: () => Promise<void>): Promise<void> {
+    return this.#run(paths[0]!, async () => {
+      this.#changes.add(paths);
+      try {
+        const affected = paths.flatMap((path) => [...(this.#files.get(path) ?? [])]);
+        for (const file of affected) await file.pin();
+        await change();
+      } finally {
+        this.#changes.delete(paths);
+      }
+    });
+  }
+
+  /** Repeats `work` until the system has a descriptor for it. */
+  async #withDescriptor<T>(work: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!(error instanceof DiskError && error.code === 'EMFILE')) throw error;
+        if (!(await this.#evict())) await this.#backOff(error);
+      }
+    }
+  }
+
+  /** Closes the least recently used descriptor. Returns false if all are in use. */
+  async #evict(): Promise<boolean> {
+    for (const file of this.#attached) {
+      if (!file.isEvictable) continue;
+      this.#attached.delete(file);
+      await file.evict();
+      return true;
+    }
+    return false;
+  }
+
+  #backOff(cause: DiskError): Promise<void> {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#reportedMs >= EXHAUSTED_REPORT_MS) {
+      this.#reportedMs = nowMs;
+      this.#options.onExhausted(cause);
+    }
+    return new Promise((resolve) => this.#clock.setTimer(EXHAUSTED_BACKOFF_MS, resolve));
+  }
+
+  /** Returns the paths under which the file is found. */
+  #register(file: CachedFile): readonly string[] {
+    const keys: string[] = [];
+    for (let key = file.path; key !== ''; key = parentOf(key)) {
+      keys.push(key);
+      this.#files.set(key, (this.#files.get(key) ?? new Set<CachedFile>()).add(file));
+    }
+    return keys;
+  }
+
+  #unregister(file: CachedFile): void {
+    this.#attached.delete(file);
+    for (let key = file.path; key !== ''; key = parentOf(key)) {
+      const files = this.#files.get(key);
+      if (files?.delete(file) === true && files.size === 0) this.#files.delete(key);
+    }
+  }
+}
