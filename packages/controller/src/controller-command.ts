@@ -39,9 +39,7 @@ const layouts = commandSchemas.map((schema): Layout => {
 const layoutByType = new Map(layouts.map((layout) => [layout.schema.type, layout]));
 const layoutByCode = new Map(layouts.map((layout) => [layout.schema.code, layout]));
 
-export function handlerOf(type: CommandType): AnySchema['handle'] {
-  return layoutByType.get(type)!.schema.handle;
-}
+export const commandSchemaOf = (type: CommandType): AnySchema => layoutByType.get(type)!.schema;
 
 /** Throws RangeError if the command contains an invalid id, which is a bug of the sender. */
 export function encodeCommand(command: ControllerCommand): Uint8Array {

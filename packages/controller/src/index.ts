@@ -38,7 +38,7 @@ export { ImageDigester, imageDigest } from './image-digest.ts';
 export { imageEntries, imageFromEntries, imageKeyRange, ImageLoader, imageWrites } from './stored-image.ts';
 export { indexOf, metricName, MetadataImage, type BrokerImage, type TopicImage } from './metadata-image.ts';
 export { imageInvariants } from './image-invariants.ts';
-export { METADATA_VERSION, METADATA_VERSION_LEVEL } from './records/cluster.ts';
+export { formatLevels, levelTooLow, type Format } from './metadata-version.ts';
 export { PersistentMap } from './persistent-map.ts';
 export { changePartition, type PartitionRules, type WantedChange } from './partition-change.ts';
 export { MAX_SETTLED_PARTITIONS } from './partition-settling.ts';

@@ -1,11 +1,19 @@
 // The cluster's metadata at one offset of the metadata log. Images are immutable and share structure, so readers can keep them, and a new
 // image costs only what has changed. Only replay (image-draft.ts) creates new images.
 
-import type { BrokerEpoch, BrokerId, ProducerId, TopicId, TopicName } from '@tidemark/core';
+import {
+  METADATA_VERSION,
+  type BrokerEpoch,
+  type BrokerId,
+  type ProducerId,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
 import { NO_ACCESS, type AccessImage } from './access.ts';
 import type { Endpoint } from './fields.ts';
 import { groupConfigTable } from './group-configs.ts';
 import type { ImageTables } from './image-table.ts';
+import { formatLevels, type Format } from './metadata-version.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { EMPTY_INDEX, IndexUpdate, NO_HOLDINGS, type Holdings, type ReplicaIndex } from './replica-index.ts';
 import { PersistentMap } from './persistent-map.ts';
@@ -110,6 +118,16 @@ export class MetadataImage {
   /** 0 if the feature is not in use. */
   featureLevel(feature: string): number {
     return this.parts.features.get(feature) ?? 0;
+  }
+
+  /** The cluster's level of `metadata.version`. 0 until the cluster is registered. It never decreases. */
+  get metadataVersion(): number {
+    return this.featureLevel(METADATA_VERSION);
+  }
+
+  /** Whether the cluster has been raised to the level of `format`, so that every node can read it. */
+  allows(format: Format): boolean {
+    return this.metadataVersion >= formatLevels[format];
   }
 
   get topicCount(): number {

@@ -11,10 +11,11 @@ import {
   FieldWriter,
   type KeyValueEntry,
   MalformedRecord,
+  METADATA_VERSION,
+  METADATA_VERSION_LEVEL,
 } from '@tidemark/core';
 import { Fields, NewerVersion, readEnd, readFrame, undecodable, writeFrame } from './frame.ts';
 import type { ImageDraft } from './image-draft.ts';
-import { METADATA_VERSION, METADATA_VERSION_LEVEL } from './records/cluster.ts';
 import type { RecordOf, RecordSchema } from './records/record.ts';
 import * as registry from './records/registry.ts';
 
@@ -73,9 +74,11 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
   return writer.finish();
 }
 
+export const recordSchemaOf = (type: MetadataRecordType): AnySchema => layoutByType.get(type)!.schema;
+
 /** Applies the record to the draft. `offset` is its offset in the metadata log. */
 export function replay(draft: ImageDraft, record: MetadataRecord, offset: number): void {
-  layoutByType.get(record.type)!.schema.apply(draft, record, offset);
+  recordSchemaOf(record.type).apply(draft, record, offset);
 }
 
 export type DecodedRecord = { readonly ok: true; readonly record: MetadataRecord } | Failure;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import { METADATA_VERSION_LEVEL, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import { CLUSTER_ID, TestCluster, uuid } from './cluster.ts';
 
 const b1 = 1 as BrokerId;
@@ -9,11 +9,13 @@ describe('the cluster id', () => {
     const cluster = new TestCluster();
     expect(cluster.must({ type: 'registerCluster', clusterId: 'x' })).to.deep.equal({
       clusterId: 'x',
-      metadataVersion: 1,
+      metadataVersion: METADATA_VERSION_LEVEL,
     });
     expect(cluster.records).to.have.length(2);
     expect(cluster.image.clusterId).to.equal('x');
-    expect(cluster.must({ type: 'registerCluster', clusterId: 'x' }).metadataVersion).to.equal(1);
+    expect(cluster.must({ type: 'registerCluster', clusterId: 'x' }).metadataVersion).to.equal(
+      METADATA_VERSION_LEVEL,
+    );
     expect(cluster.records).to.have.length(0);
   });
 

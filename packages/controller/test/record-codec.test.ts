@@ -47,9 +47,9 @@ describe('the encoding of metadata records', () => {
     expect(refusal(with_(0, 2)).message).to.contain('frame version 2');
     expect(refusal(with_(1, 99)).message).to.contain('type 99');
     expect(refusal(with_(18, 1)).message).to.contain('new fields of type removeTopic');
-    const future = encodeRecord({ type: 'featureLevel', feature: 'metadata.version', level: 2 });
+    const future = encodeRecord({ type: 'featureLevel', feature: 'metadata.version', level: 99 });
     expect(refusal(future)).to.include({ error: 'UNSUPPORTED_VERSION' });
-    expect(refusal(future).message).to.contain('metadata.version 2');
+    expect(refusal(future).message).to.contain('metadata.version 99');
   });
 
   it('rejects truncated records and surplus bytes', () => {

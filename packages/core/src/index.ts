@@ -51,6 +51,7 @@ export * from './field-codec.ts';
 export * from './ids.ts';
 export * from './internal-topics.ts';
 export * from './invariant.ts';
+export * from './metadata-version.ts';
 export * from './isolation-level.ts';
 export * from './join-bytes.ts';
 export * from './kafka-fields.ts';

@@ -170,13 +170,13 @@ describe('the admin requests of the Kafka protocol', () => {
     const name = 'tidemark.metadata.version';
     const transactions = 'transaction.version';
     expect(supportedFeatures).to.deep.equal([
-      { name, minVersion: 1, maxVersion: 1 },
+      { name, minVersion: 1, maxVersion: 2 },
       { name: 'group.version', minVersion: 1, maxVersion: 1 },
       { name: transactions, minVersion: 2, maxVersion: 2 },
       { name: 'share.version', minVersion: 1, maxVersion: 1 },
     ]);
     expect(finalizedFeatures).to.deep.equal([
-      { name, minVersionLevel: 1, maxVersionLevel: 1 },
+      { name, minVersionLevel: 2, maxVersionLevel: 2 },
       { name: 'group.version', minVersionLevel: 1, maxVersionLevel: 1 },
       { name: transactions, minVersionLevel: 2, maxVersionLevel: 2 },
       { name: 'share.version', minVersionLevel: 1, maxVersionLevel: 1 },
@@ -184,11 +184,11 @@ describe('the admin requests of the Kafka protocol', () => {
     const change = (feature: string, maxVersionLevel: number) => ({
       ...{ feature, maxVersionLevel, allowDowngrade: false, upgradeType: 1 },
     });
-    const featureUpdates = [change(name, 1), change(name, 2), change('metadata.version', 30)];
+    const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 30)];
     const { results } = await client.ask(apis.updateFeatures, 1, { featureUpdates });
     const invalid = errorTable.INVALID_UPDATE_VERSION.code;
     expect(results!.map(({ errorCode }) => errorCode)).to.deep.equal([0, invalid, invalid]);
-    expect(results![1]!.errorMessage).to.include('is at level 1 and cannot change to 2');
+    expect(results![1]!.errorMessage).to.include('is at level 2 and cannot change to 1');
     expect(await client.ask(apis.updateFeatures, 2, { featureUpdates })).to.include({ errorCode: invalid });
   });
 

@@ -15,6 +15,7 @@ import type { SessionsView } from '../broker-sessions.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { MetadataImage } from '../metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import type { Versioned } from '../metadata-version.ts';
 
 /** The state that a command is based on. */
 export interface CommandInput {
@@ -45,12 +46,12 @@ export interface CommandSchema<
   F extends FieldCodecs,
   O extends FieldCodecs,
   R extends FieldCodecs,
-> {
+> extends Versioned<keyof O> {
   readonly type: T;
   /** Must never change or be reused, because nodes of different versions exchange commands. */
   readonly code: number;
   readonly fields: F;
-  /** Later versions may append more. */
+  /** Later versions may append more, with an entry in `fieldFormats`. */
   readonly optional?: O;
   readonly response: R;
   readonly handle: (

@@ -1,8 +1,7 @@
 // RegisterCluster: sets the cluster id and feature level of an empty metadata log. The cluster id never changes.
 
-import { failure, text } from '@tidemark/core';
+import { failure, METADATA_VERSION, text } from '@tidemark/core';
 import { int32 } from '../fields.ts';
-import { METADATA_VERSION, METADATA_VERSION_LEVEL } from '../records/cluster.ts';
 import { command, handled } from './command.ts';
 
 /** The first command in a cluster's life. Idempotent. */
@@ -15,10 +14,10 @@ export const registerCluster = command({
     /** The current level of `metadata.version`. */
     metadataVersion: int32(),
   },
-  handle: ({ clusterId }, { image }) => {
+  handle: ({ clusterId }, { image, config }) => {
     if (clusterId === '') return failure('INVALID_REQUEST', 'The cluster ID is empty.');
     if (image.clusterId === clusterId) {
-      return handled({ clusterId, metadataVersion: image.featureLevel(METADATA_VERSION) });
+      return handled({ clusterId, metadataVersion: image.metadataVersion });
     }
     if (image.clusterId !== '') {
       return failure(
@@ -26,9 +25,10 @@ export const registerCluster = command({
         `The metadata belongs to cluster ${image.clusterId}, not ${clusterId}. Use the data directory of the right cluster, or an empty one.`,
       );
     }
-    return handled({ clusterId, metadataVersion: METADATA_VERSION_LEVEL }, [
+    const level = config.get('metadata.version.initial');
+    return handled({ clusterId, metadataVersion: level }, [
       { type: 'cluster', clusterId },
-      { type: 'featureLevel', feature: METADATA_VERSION, level: METADATA_VERSION_LEVEL },
+      { type: 'featureLevel', feature: METADATA_VERSION, level },
     ]);
   },
 });

@@ -55,8 +55,3 @@ export const featureLevel = record({
       level === undefined ? undefined : { level },
     ]),
 });
-
-/** The feature that determines which metadata records may be written. */
-export const METADATA_VERSION = 'metadata.version';
-/** The highest level of `METADATA_VERSION` that this version supports. */
-export const METADATA_VERSION_LEVEL = 1;

@@ -5,6 +5,7 @@ import type { FieldCodecs, FieldsOf } from '@tidemark/core';
 import type { OptionalFields } from '../frame.ts';
 import type { ImageDraft } from '../image-draft.ts';
 import type { ImageParts, TopicImage } from '../metadata-image.ts';
+import type { Versioned } from '../metadata-version.ts';
 
 /** A record to store, as key and other fields, or undefined in their place to delete it. */
 export type StoredChange<K extends FieldCodecs, F extends FieldCodecs, O extends FieldCodecs> = readonly [
@@ -17,14 +18,14 @@ export interface RecordSchema<
   K extends FieldCodecs,
   F extends FieldCodecs,
   O extends FieldCodecs,
-> {
+> extends Versioned<keyof O> {
   readonly type: T;
   /** Must never change or be reused. Stored images are loaded in the order of codes, so a topic precedes its partitions. */
   readonly code: number;
   /** What the record is about. In a stored image, a later record with the same key replaces the earlier one. */
   readonly key: K;
   readonly fields: F;
-  /** Fields that are usually undefined. Later versions may append more. */
+  /** Fields that are usually undefined. Later versions may append more, with an entry in `fieldFormats`. */
   readonly optional?: O;
   /** Replays the record, without clock, randomness or configuration. */
   readonly apply: (

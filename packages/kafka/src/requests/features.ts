@@ -1,6 +1,7 @@
 // The features of the cluster, which ApiVersions lists and UpdateFeatures changes (KIP-584).
 
-import { METADATA_VERSION, METADATA_VERSION_LEVEL, type MetadataImage } from '@tidemark/controller';
+import type { MetadataImage } from '@tidemark/controller';
+import { METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 
 /** Kafka's tools translate the levels of `metadata.version` to releases of Kafka, so Tidemark's own levels have another name. */
 export const METADATA_FEATURE = `tidemark.${METADATA_VERSION}`;
@@ -14,7 +15,7 @@ export const featuresOf = (image: MetadataImage) => [
     name: METADATA_FEATURE,
     lowest: 1,
     highest: METADATA_VERSION_LEVEL,
-    level: image.featureLevel(METADATA_VERSION),
+    level: image.metadataVersion,
   },
   { name: 'group.version', lowest: 1, highest: 1, level: 1 },
   { name: 'transaction.version', lowest: 2, highest: 2, level: 2 },
