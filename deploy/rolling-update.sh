@@ -18,3 +18,4 @@ for node in "${nodes[@]}"; do
   docker compose up -d --no-deps --wait "$node"
 done
 echo "all nodes are updated"
+echo "after a change of the version, finish with: docker compose exec ${nodes[0]} tidemark cluster upgrade"

@@ -231,6 +231,12 @@ const cases: Readonly<Record<string, Case>> = {
     onCluster('alter'),
     CLUSTER,
   ),
+  'AdminService/UpgradeMetadataVersion': on(
+    adminService.UpgradeMetadataVersion,
+    { validateOnly: true },
+    onCluster('alter'),
+    CLUSTER,
+  ),
   'AdminService/DeleteTopics': on(
     adminService.DeleteTopics,
     { topics: [{ name: 'orders' }] },

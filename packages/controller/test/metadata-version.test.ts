@@ -22,7 +22,8 @@ describe('metadata.version', () => {
       ...recordSchemas.map((schema) => ({ ...schema, kind: 'record', more: schema.key })),
       ...commandSchemas.map((schema) => ({ ...schema, kind: 'command', more: schema.response })),
     ]
-      .filter(({ format }) => format === undefined)
+      // That command is sent only after all nodes have reported that they support it.
+      .filter(({ type, format }) => format === undefined && type !== 'raiseMetadataVersion')
       .map(({ kind, type, more, fields, optional = {}, fieldFormats = {} }) => {
         const ungated = Object.keys(optional).filter((name) => !(name in fieldFormats));
         const groups = [Object.keys(fields), ungated, Object.keys(more)];

@@ -174,6 +174,7 @@ export const errorTable = {
   PRODUCER_FENCED: spec(90, false, 'A newer producer with the same transactional ID is active.'),
   UNACCEPTABLE_CREDENTIAL: spec(93, false, 'The credential does not meet the requirements.'),
   INVALID_UPDATE_VERSION: spec(95, false, 'The partition has changed; get its current state and try again.'),
+  FEATURE_UPDATE_FAILED: spec(96, false, 'The level of the feature could not be changed.'),
   UNKNOWN_TOPIC_ID: spec(100, true, 'This server does not know the topic ID.'),
   DUPLICATE_BROKER_REGISTRATION: spec(101, false, 'Another running broker has this node ID.'),
   BROKER_ID_NOT_REGISTERED: spec(102, false, 'No broker with this ID is registered.'),

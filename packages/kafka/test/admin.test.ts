@@ -171,12 +171,14 @@ describe('the admin requests of the Kafka protocol', () => {
     const transactions = 'transaction.version';
     expect(supportedFeatures).to.deep.equal([
       { name, minVersion: 1, maxVersion: 2 },
+      { name: 'metadata.version', minVersion: 30, maxVersion: 30 },
       { name: 'group.version', minVersion: 1, maxVersion: 1 },
       { name: transactions, minVersion: 2, maxVersion: 2 },
       { name: 'share.version', minVersion: 1, maxVersion: 1 },
     ]);
     expect(finalizedFeatures).to.deep.equal([
       { name, minVersionLevel: 2, maxVersionLevel: 2 },
+      { name: 'metadata.version', minVersionLevel: 30, maxVersionLevel: 30 },
       { name: 'group.version', minVersionLevel: 1, maxVersionLevel: 1 },
       { name: transactions, minVersionLevel: 2, maxVersionLevel: 2 },
       { name: 'share.version', minVersionLevel: 1, maxVersionLevel: 1 },
@@ -184,12 +186,16 @@ describe('the admin requests of the Kafka protocol', () => {
     const change = (feature: string, maxVersionLevel: number) => ({
       ...{ feature, maxVersionLevel, allowDowngrade: false, upgradeType: 1 },
     });
-    const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 30)];
+    const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 31)];
     const { results } = await client.ask(apis.updateFeatures, 1, { featureUpdates });
     const invalid = errorTable.INVALID_UPDATE_VERSION.code;
-    expect(results!.map(({ errorCode }) => errorCode)).to.deep.equal([0, invalid, invalid]);
+    expect(results!.map(({ errorCode }) => errorCode)).to.deep.equal([invalid, invalid, invalid]);
     expect(results![1]!.errorMessage).to.include('is at level 2 and cannot change to 1');
     expect(await client.ask(apis.updateFeatures, 2, { featureUpdates })).to.include({ errorCode: invalid });
+    const errorFor = async (update: ReturnType<typeof change>) =>
+      (await client.ask(apis.updateFeatures, 2, { featureUpdates: [update] })).errorCode;
+    expect(await errorFor(change(name, 2))).to.equal(0);
+    expect(await errorFor({ ...change(name, 2), upgradeType: 0 })).to.equal(invalid);
   });
 
   it('alters configs one by one, or replaces all of them', async () => {

@@ -152,6 +152,7 @@ export class ControllerRequests {
 
 const REPEATABLE: ReadonlySet<ControllerCommand['type']> = new Set([
   'registerCluster',
+  'raiseMetadataVersion',
   'registerBroker',
   'heartbeat',
   'fenceBroker',

@@ -26,6 +26,7 @@ export type { BrokerIdentity, BrokerMetadata, Registration } from './broker-regi
 export * from './controller-duties.ts';
 export * from './active-controller.ts';
 export * from './metadata-node.ts';
+export { upgradeMetadata, type UpgradingNode } from './metadata-upgrade.ts';
 export type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
 export * from './peer-directory.ts';
 export { type ImageListener as MetadataImageListener } from './quorum/metadata-state.ts';

@@ -44,6 +44,7 @@ export const requestKinds = {
   shareStarts: 13,
   schedules: 14,
   scheduledRecords: 15,
+  supportedLevel: 30,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

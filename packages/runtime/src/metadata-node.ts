@@ -24,6 +24,7 @@ import { serveForwarded, serveLeaderRequests, type ForwardedHandler } from './le
 import { decodeMetadataBatches } from './metadata-batch.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
 import { MetadataCompaction } from './metadata-compaction.ts';
+import { serveSupportedLevel } from './metadata-upgrade.ts';
 import type { PeerDirectory } from './peer-directory.ts';
 import { defaultPeerRequestLimits, PeerRequests } from './peer-requests.ts';
 import { peerChannels, type PeerChannel, type PeerRouter } from './peer-router.ts';
@@ -351,9 +352,10 @@ export class MetadataNode {
     this.#room.close();
   }
 
-  /** Registers the handlers for requests of other nodes to this one as the leader. */
+  /** Registers the handlers for requests of other nodes. */
   #serveOthers(): void {
     const active = this.#active;
+    serveSupportedLevel(this.#requests);
     serveLeaderRequests(this.#requests, this.#options.clock, {
       get term() {
         return active.term;

@@ -46,6 +46,7 @@ export const TIMEOUT_MS = 10_000;
 export interface GroupOptions {
   readonly voters: number;
   readonly seed?: number;
+  readonly controllerConfig?: typeof config;
   /** Bytes of log to keep below the image. Default: unlimited. */
   readonly keptLogBytes?: number;
   /** Default: 4096 if `keptLogBytes` is set. */
@@ -341,7 +342,7 @@ export class QuorumGroup {
       isController: as.isController ?? id <= voters,
       broker: id as BrokerId,
       configuredVoters,
-      controller: new Controller(config),
+      controller: new Controller(this.#options.controllerConfig ?? config),
       timing: { electionTimeoutMs: 1000, heartbeatIntervalMs: 200, checkQuorumMs: 2000, lingerMs: 25 },
       limits: {
         ...defaultRaftLimits,

@@ -13,6 +13,7 @@ export { electLeaders } from './admin/elect-leaders.ts';
 export { listPartitionReassignments } from './admin/list-partition-reassignments.ts';
 export { reassignPartitions } from './admin/reassign-partitions.ts';
 export { unregisterBroker } from './admin/unregister-broker.ts';
+export { upgradeMetadataVersion } from './admin/upgrade-metadata-version.ts';
 export { describeClusterHealth } from './cluster/describe-cluster-health.ts';
 export { describeCluster } from './cluster/describe-cluster.ts';
 export { getMetadata } from './cluster/get-metadata.ts';

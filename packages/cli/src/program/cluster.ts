@@ -79,6 +79,22 @@ If the node is also a controller, remove its vote separately (tidemark quorum re
     async () => (await load()).unregisterBroker,
   );
 
+  runs(
+    host,
+    withCluster(cluster.command('upgrade'))
+      .description('Raise metadata.version after all nodes have been upgraded; this cannot be undone')
+      .option('--to <level>', 'the new level (default: the highest supported)', countArgument('--to', 1))
+      .option('--dry-run', 'only check that all nodes support the level')
+      .option('-y, --yes', 'skip the confirmation')
+      .addHelpText(
+        'after',
+        `
+Upgraded nodes keep the formats of the previous version until the level is raised, so that you can still go back to it.
+Features and safeguards that need a new format start to work afterwards. All nodes must be running.`,
+      ),
+    async () => (await import('../commands/cluster/upgrade.ts')).upgradeCluster,
+  );
+
   const debug = program.command('debug').description('Collect diagnostics for a bug report');
   runs(
     host,

@@ -38,6 +38,8 @@ import type {
 import { QuorumCalls } from './quorum.ts';
 import type {
   ClusterHealth,
+  MetadataUpgrade,
+  MetadataUpgradeOptions,
   MoveOptions,
   NewVoter,
   OngoingMove,
@@ -181,6 +183,14 @@ export class Admin {
   /** Removes a decommissioned broker from the metadata. Throws INVALID_REQUEST if it is alive or has replicas. */
   unregisterBroker(brokerId: number): Promise<void> {
     return this.#quorum.unregisterBroker(brokerId);
+  }
+
+  /**
+   * Raises the cluster's `metadata.version`, so that the nodes may use the formats of that level. This cannot be undone. Throws
+   * INVALID_UPDATE_VERSION if the level is below the current one or a node does not support it, and FEATURE_UPDATE_FAILED if a node is down.
+   */
+  upgradeMetadataVersion(options: MetadataUpgradeOptions = {}): Promise<MetadataUpgrade> {
+    return this.#quorum.upgradeMetadataVersion(options);
   }
 
   /**

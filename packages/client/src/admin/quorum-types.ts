@@ -131,3 +131,17 @@ export interface OngoingMove extends TopicPartition {
   readonly addingReplicas: readonly number[];
   readonly removingReplicas: readonly number[];
 }
+
+export interface MetadataUpgradeOptions {
+  /** The new level of `metadata.version`. Default: the highest level of the broker that receives the request. */
+  readonly level?: number | undefined;
+  /** Check that all nodes support the level, without changing it. */
+  readonly validateOnly?: boolean;
+}
+
+export interface MetadataUpgrade {
+  /** The requested level of `metadata.version`. */
+  readonly level: number;
+  /** The level before the request. */
+  readonly previousLevel: number;
+}

@@ -6,6 +6,8 @@ import type { QuorumReplicaOutput, QuorumRoleOutput } from '@tidemark/rpc';
 import type {
   ClusterHealth,
   HealthReasonInfo,
+  MetadataUpgrade,
+  MetadataUpgradeOptions,
   MoveOptions,
   NewVoter,
   NodeRole,
@@ -139,6 +141,14 @@ export class QuorumCalls {
   async unregisterBroker(brokerId: number): Promise<void> {
     const request = { brokerId, timeoutMs: quorumWaitMs(this.#settings) };
     throwFromDetail((await this.#any.change(adminService.UnregisterBroker, request)).error);
+  }
+
+  async upgradeMetadataVersion(options: MetadataUpgradeOptions): Promise<MetadataUpgrade> {
+    const { level = 0, validateOnly = false } = options;
+    const request = { level, validateOnly, timeoutMs: quorumWaitMs(this.#settings) };
+    const { error, ...levels } = await this.#any.change(adminService.UpgradeMetadataVersion, request);
+    throwFromDetail(error);
+    return levels;
   }
 
   async electLeaders(

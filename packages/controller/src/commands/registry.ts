@@ -1,6 +1,7 @@
 // All commands to the controller, with the types that callers need. A command that is not listed here cannot be sent.
 
 export { registerCluster } from './register-cluster.ts';
+export { raiseMetadataVersion } from './raise-metadata-version.ts';
 export { registerBroker, type RegisterBrokerCommand } from './register-broker.ts';
 export { fenceBroker, unfenceBroker } from './fence-broker.ts';
 export { unregisterBroker } from './unregister-broker.ts';

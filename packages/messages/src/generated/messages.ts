@@ -4130,6 +4130,30 @@ export interface UnregisterBrokerResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface UpgradeMetadataVersionRequest {
+  'level'?: (number);
+  'validateOnly'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface UpgradeMetadataVersionRequestOutput {
+  'level': (number);
+  'validateOnly': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface UpgradeMetadataVersionResponse {
+  'error'?: (ErrorDetail | null);
+  'level'?: (number);
+  'previousLevel'?: (number);
+}
+
+export interface UpgradeMetadataVersionResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'level': (number);
+  'previousLevel': (number);
+}
+
 export interface WaitingRecord {
   'offset'?: (number);
   'deliverAtMs'?: (number);

@@ -1,7 +1,15 @@
 // `meta.properties` in the log folder identifies the cluster, the node and the folder. The process refuses to start if the file contradicts
 // the configuration, because serving one cluster's data in another cluster would corrupt both.
 
-import { decodeUtf8, encodeUtf8, topicIdFromBytes, type BrokerConfig, type Disk } from '@tidemark/core';
+import {
+  decodeUtf8,
+  encodeUtf8,
+  METADATA_VERSION,
+  METADATA_VERSION_LEVEL,
+  topicIdFromBytes,
+  type BrokerConfig,
+  type Disk,
+} from '@tidemark/core';
 import { readWholeFile, replaceFile } from '@tidemark/log';
 import type { NodePorts } from './node-ports.ts';
 import { StartupError } from './startup-error.ts';
@@ -11,6 +19,8 @@ export interface MetaProperties {
   readonly clusterId: string;
   readonly nodeId: number;
   readonly directoryId: string;
+  /** The highest level of `metadata.version` whose formats the directory may contain. */
+  readonly metadataVersion: number;
 }
 
 const META_PROPERTIES = 'meta.properties';
@@ -33,6 +43,15 @@ function parse(text: string, folder: string): MetaProperties {
     }
     return value;
   };
+  // Checked first, because a newer version may have changed the rest. The metadata log restores a level that is missing here.
+  const level = values.get(METADATA_VERSION) ?? '';
+  const metadataVersion = /^\d+$/.test(level) ? Number(level) : 1;
+  if (metadataVersion > METADATA_VERSION_LEVEL) {
+    throw new StartupError(
+      `the directory ${folder} was written by a newer version: it has ${METADATA_VERSION} ${metadataVersion}, and this version supports up to ${METADATA_VERSION_LEVEL}`,
+      'start this node with the newer version; its data was not changed',
+    );
+  }
   const nodeId = Number(read('node.id'));
   if (!Number.isInteger(nodeId) || nodeId < 0) {
     throw new StartupError(
@@ -40,7 +59,7 @@ function parse(text: string, folder: string): MetaProperties {
       'restore the file from a backup, or set log.dirs to another directory',
     );
   }
-  return { clusterId: read('cluster.id'), nodeId, directoryId: read('directory.id') };
+  return { clusterId: read('cluster.id'), nodeId, directoryId: read('directory.id'), metadataVersion };
 }
 
 /**
@@ -83,15 +102,22 @@ export async function createMetaProperties(
     clusterId: clusterId === '' ? randomId() : clusterId,
     nodeId,
     directoryId: newDirectoryId?.() ?? randomId(),
+    metadataVersion: 1,
   };
+  await writeMetaProperties(disk, made);
+  return made;
+}
+
+/** Replaces the file atomically. The caller must hold the folder's lock. */
+export async function writeMetaProperties(disk: Disk, meta: MetaProperties): Promise<void> {
   const text = [
-    '# Written once by Tidemark. It identifies the node and cluster of this data; do not edit.',
+    '# Written by Tidemark. It identifies the node and cluster of this data; do not edit.',
     'version=1',
-    `cluster.id=${made.clusterId}`,
-    `node.id=${made.nodeId}`,
-    `directory.id=${made.directoryId}`,
+    `cluster.id=${meta.clusterId}`,
+    `node.id=${meta.nodeId}`,
+    `directory.id=${meta.directoryId}`,
+    `${METADATA_VERSION}=${meta.metadataVersion}`,
     '',
   ].join('\n');
   await replaceFile(disk, '.', META_PROPERTIES, encodeUtf8(text));
-  return made;
 }

@@ -31,6 +31,7 @@ import {
   type ShareParts,
   type TransactionParts,
 } from './broker-parts.ts';
+import { DirectoryLevel } from './directory-level.ts';
 import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
 import type { ClientServer, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -96,6 +97,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
   parts.metadata = metadata;
+  parts.directoryLevel = new DirectoryLevel(ports, identity, metadata);
   observer.onMetadata?.(metadata);
   const node = { self, clusterId, codecs, metadata };
   if (!nodeRole(config).isBroker) {
@@ -201,6 +203,7 @@ class NodeParts {
   store: KeyValueStore | undefined;
   network: Network | undefined;
   metadata: MetadataNode | undefined;
+  directoryLevel: DirectoryLevel | undefined;
   fullDisk: FullDisk | undefined;
   lifecycle: BrokerLifecycle | undefined;
   replicas: ReplicaManager | undefined;
@@ -219,6 +222,7 @@ class NodeParts {
     await closeSchedules(this.schedules);
     await this.replicas?.close();
     await this.metadata?.close();
+    await this.directoryLevel?.close();
     await this.network?.close();
     await this.store?.close();
     await this.folder?.close({ brokerEpoch });

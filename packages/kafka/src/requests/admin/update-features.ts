@@ -1,50 +1,70 @@
-// UpdateFeatures (KIP-584). All features have a single level so far, so requests can only confirm it.
+// UpdateFeatures (KIP-584). Only Tidemark's `metadata.version` can change, and only upwards. Requests for other features can only confirm
+// their level.
 
-import type { BrokerContext, RequestDefinition } from '@tidemark/api';
+import { requests, type BrokerContext, type RequestDefinition } from '@tidemark/api';
 import { errorDetail, type WireError } from '@tidemark/messages';
 import { updateFeatures } from '../../messages/update-features.ts';
 import { serve } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
-import { featuresOf } from '../features.ts';
+import { featuresOf, METADATA_FEATURE } from '../features.ts';
 import { errorOf } from './partition-errors.ts';
 
-type Updates = RequestOf<typeof updateFeatures>['featureUpdates'];
-type Results = { readonly results: readonly { readonly feature: string; readonly error?: WireError }[] };
+type Update = RequestOf<typeof updateFeatures>['featureUpdates'][number];
+type Result = { readonly feature: string; readonly error: WireError | undefined };
 
-const update: RequestDefinition<BrokerContext, { readonly featureUpdates: Updates }, Results> = {
+const UPGRADE = 1;
+const UNSAFE_DOWNGRADE = 3;
+
+function problemOf(features: ReturnType<typeof featuresOf>, update: Update): string | undefined {
+  const { feature, maxVersionLevel, upgradeType } = update;
+  if (upgradeType < UPGRADE || upgradeType > UNSAFE_DOWNGRADE) {
+    return `the upgrade type is ${upgradeType}, but must be from ${UPGRADE} to ${UNSAFE_DOWNGRADE}`;
+  }
+  const known = features.find(({ name }) => name === feature);
+  if (known === undefined) {
+    return `this cluster does not have the feature ${feature}, only ${features.map(({ name }) => name).join(', ')}`;
+  }
+  const { highest, level } = known;
+  if (maxVersionLevel === level) return undefined;
+  const change = `${feature} is at level ${level} and cannot change to ${maxVersionLevel}`;
+  if (maxVersionLevel < level) return `${change}: Tidemark does not lower the level of a feature`;
+  if (maxVersionLevel > highest)
+    return `${change}: this version of Tidemark supports levels up to ${highest}`;
+  if (upgradeType !== UPGRADE || update.allowDowngrade) return `${change}: the request is for a downgrade`;
+  return undefined;
+}
+
+const checkUpdates: RequestDefinition<
+  BrokerContext,
+  { readonly featureUpdates: readonly Update[] },
+  { readonly results: readonly Result[] }
+> = {
   name: 'UpdateFeatures',
   allow: { kind: 'cluster', operation: 'alter' },
   handle({ metadata }, { featureUpdates }) {
     const features = featuresOf(metadata.image);
-    const problemOf = ({ feature, maxVersionLevel }: Updates[number]): string | undefined => {
-      const known = features.find(({ name }) => name === feature);
-      if (known === undefined) {
-        return `this cluster does not have the feature ${feature}, only ${features.map(({ name }) => name).join(', ')}`;
-      }
-      const { lowest, highest, level } = known;
-      if (maxVersionLevel === level) return undefined;
-      return `${feature} is at level ${level} and cannot change to ${maxVersionLevel}: this version of Tidemark supports levels ${lowest} to ${highest}`;
-    };
     return {
-      results: featureUpdates.map((each) => {
-        const problem = problemOf(each);
-        const { feature } = each;
-        return problem === undefined
-          ? { feature }
-          : { feature, error: errorDetail('INVALID_UPDATE_VERSION', problem) };
+      results: featureUpdates.map((update) => {
+        const problem = problemOf(features, update);
+        const error = problem === undefined ? undefined : errorDetail('INVALID_UPDATE_VERSION', problem);
+        return { feature: update.feature, error };
       }),
     };
   },
 };
 
 export const updateFeaturesHandler = serve(updateFeatures, {
-  async handle({ run, version }, { featureUpdates }) {
-    const { results } = await run(update, { featureUpdates });
-    // Version 2 has only one error, for all updates.
-    const failed = version < 2 ? undefined : results.find(({ error }) => error !== undefined);
+  async handle({ run }, { featureUpdates, validateOnly, timeoutMs }) {
+    const { results } = await run(checkUpdates, { featureUpdates });
+    const level = featureUpdates.findLast(({ feature }) => feature === METADATA_FEATURE)?.maxVersionLevel;
+    // As in Kafka, the updates of a request succeed or fail together.
+    let error: Parameters<typeof errorOf>[0] = results.find((result) => result.error !== undefined)?.error;
+    if (error === undefined && level !== undefined) {
+      error = (await run(requests.upgradeMetadataVersion, { level, validateOnly, timeoutMs })).error;
+    }
     return {
-      ...errorOf(failed?.error),
-      results: results.map(({ feature, error }) => ({ feature, ...errorOf(error) })),
+      ...errorOf(error),
+      results: results.map((result) => ({ feature: result.feature, ...errorOf(result.error ?? error) })),
     };
   },
   refuse: (_request, error) => errorOf(error),

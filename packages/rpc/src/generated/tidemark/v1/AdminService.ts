@@ -28,6 +28,8 @@ import type { ReassignPartitionsRequest as _tidemark_v1_ReassignPartitionsReques
 import type { ReassignPartitionsResponse as _tidemark_v1_ReassignPartitionsResponse, ReassignPartitionsResponseOutput as _tidemark_v1_ReassignPartitionsResponseOutput } from '@tidemark/messages';
 import type { UnregisterBrokerRequest as _tidemark_v1_UnregisterBrokerRequest, UnregisterBrokerRequestOutput as _tidemark_v1_UnregisterBrokerRequestOutput } from '@tidemark/messages';
 import type { UnregisterBrokerResponse as _tidemark_v1_UnregisterBrokerResponse, UnregisterBrokerResponseOutput as _tidemark_v1_UnregisterBrokerResponseOutput } from '@tidemark/messages';
+import type { UpgradeMetadataVersionRequest as _tidemark_v1_UpgradeMetadataVersionRequest, UpgradeMetadataVersionRequestOutput as _tidemark_v1_UpgradeMetadataVersionRequestOutput } from '@tidemark/messages';
+import type { UpgradeMetadataVersionResponse as _tidemark_v1_UpgradeMetadataVersionResponse, UpgradeMetadataVersionResponseOutput as _tidemark_v1_UpgradeMetadataVersionResponseOutput } from '@tidemark/messages';
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
   AlterConfigs: grpc.handleUnaryCall<_tidemark_v1_AlterConfigsRequestOutput, _tidemark_v1_AlterConfigsResponse>;
@@ -56,6 +58,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   UnregisterBroker: grpc.handleUnaryCall<_tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponse>;
   
+  UpgradeMetadataVersion: grpc.handleUnaryCall<_tidemark_v1_UpgradeMetadataVersionRequestOutput, _tidemark_v1_UpgradeMetadataVersionResponse>;
+  
 }
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
@@ -72,4 +76,5 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListPartitionReassignments: MethodDefinition<_tidemark_v1_ListPartitionReassignmentsRequest, _tidemark_v1_ListPartitionReassignmentsResponse, _tidemark_v1_ListPartitionReassignmentsRequestOutput, _tidemark_v1_ListPartitionReassignmentsResponseOutput>
   ReassignPartitions: MethodDefinition<_tidemark_v1_ReassignPartitionsRequest, _tidemark_v1_ReassignPartitionsResponse, _tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponseOutput>
   UnregisterBroker: MethodDefinition<_tidemark_v1_UnregisterBrokerRequest, _tidemark_v1_UnregisterBrokerResponse, _tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponseOutput>
+  UpgradeMetadataVersion: MethodDefinition<_tidemark_v1_UpgradeMetadataVersionRequest, _tidemark_v1_UpgradeMetadataVersionResponse, _tidemark_v1_UpgradeMetadataVersionRequestOutput, _tidemark_v1_UpgradeMetadataVersionResponseOutput>
 }

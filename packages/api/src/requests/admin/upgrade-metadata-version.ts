@@ -1,0 +1,29 @@
+// AdminService.UpgradeMetadataVersion: raises the cluster's `metadata.version` after all nodes have been upgraded.
+
+import { isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
+import type { UpgradeMetadataVersionRequestOutput, UpgradeMetadataVersionResponse } from '@tidemark/messages';
+import { upgradeMetadata } from '@tidemark/runtime';
+import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node.ts';
+import { type Call, defineRequest } from '../../request.ts';
+import { quorumError } from '../quorum/controller-hint.ts';
+import { timeoutOf } from '../within-time.ts';
+
+export const upgradeMetadataVersion = defineRequest({
+  name: 'UpgradeMetadataVersion',
+  allow: onCluster('alter'),
+  async handle(
+    context: NodeContext,
+    request: UpgradeMetadataVersionRequestOutput,
+    call: Call,
+  ): Promise<UpgradeMetadataVersionResponse> {
+    const level = request.level === 0 ? METADATA_VERSION_LEVEL : request.level;
+    const upgrade = { level, validateOnly: request.validateOnly, timeoutMs: timeoutOf(request) };
+    const outcome = await upgradeMetadata(context.metadata, context.clock, upgrade, call);
+    if (isFailure(outcome)) return { error: quorumError(context, outcome) };
+    return {
+      level,
+      previousLevel: outcome.previousLevel,
+    };
+  },
+});

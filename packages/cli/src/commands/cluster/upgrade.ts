@@ -1,0 +1,51 @@
+// Implements `tidemark cluster upgrade`.
+import type { Admin, MetadataUpgrade } from '@tidemark/client';
+import { withAdmin } from '../../cluster-access.ts';
+import { write, type CommandContext } from '../../command-context.ts';
+import { renderDocument, renderFields } from '../../output/report.ts';
+import { confirm } from '../confirmation.ts';
+
+interface UpgradeOptions {
+  readonly to?: number;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+type Status = 'unchanged' | 'can be raised' | 'raised';
+
+export async function upgradeCluster(
+  context: CommandContext,
+  _args: readonly string[],
+  options: UpgradeOptions,
+): Promise<undefined> {
+  const document = await withAdmin(context.cluster, (admin) => upgrade(context, admin, options));
+  await write(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', document, () => [
+      renderFields([
+        ['metadata.version', document.level],
+        ['previous level', document.previousLevel],
+        ['status', document.status],
+      ]),
+    ]),
+  );
+  return undefined;
+}
+
+async function upgrade(
+  context: CommandContext,
+  admin: Admin,
+  { to, dryRun = false, yes = false }: UpgradeOptions,
+): Promise<MetadataUpgrade & { readonly status: Status }> {
+  const checked = await admin.upgradeMetadataVersion({ level: to, validateOnly: true });
+  const { level, previousLevel } = checked;
+  if (level === previousLevel) return { ...checked, status: 'unchanged' };
+  if (dryRun) return { ...checked, status: 'can be raised' };
+  if (!yes) {
+    await confirm(
+      context,
+      `Raise metadata.version from ${previousLevel} to ${level}? Afterwards, no node can go back to a version that does not support level ${level}.`,
+    );
+  }
+  return { ...(await admin.upgradeMetadataVersion({ level })), status: 'raised' };
+}
