@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 
 node_modules/.package-lock.json: package-lock.json .npmrc
@@ -166,6 +166,11 @@ test-watch: build
 # each node.
 rolling-restart: build
 	node deploy/rolling-restart/main.js
+
+# Upgrades a loaded cluster from the commit FROM to this checkout, rolls it back, upgrades it again and raises metadata.version. FROM may
+# also be the path of a built checkout. Default: the first supported version.
+test-upgrade: build
+	node test/upgrade/main.js $(or $(FROM),d11aecd6)
 
 # Writes the npm packages to dist/*.tgz. See docs/releasing.md.
 pack: build

@@ -30,15 +30,21 @@ export class DemoNode {
     return this.listeners.CLIENT;
   }
 
-  /** Resolves with the pid when the server accepts clients. */
-  async start() {
+  /** Resolves with the pid when the server accepts clients. `command` is the `main.js` of the build to run. */
+  async start(command = CLI) {
     const listeners = Object.entries(this.listeners).map(([name, address]) => `${name}://${address}`);
     const own = [`node.id=${this.id}`, `listeners=${listeners}`, `log.dirs=${this.directory}`];
     const settings = [...own, ...this.settings, 'logging.level=error'];
-    const child = spawn(process.execPath, [CLI, 'server', ...settings.flatMap((text) => ['--set', text])], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TIDEMARK_'))),
-    });
+    const child = spawn(
+      process.execPath,
+      [command, 'server', ...settings.flatMap((text) => ['--set', text])],
+      {
+        stdio: ['ignore', 'pipe', 'pipe'],
+        env: Object.fromEntries(
+          Object.entries(process.env).filter(([name]) => !name.startsWith('TIDEMARK_')),
+        ),
+      },
+    );
     this.child = child;
     child.stderr.setEncoding('utf8').on('data', (text) => {
       this.errors = (this.errors + text).slice(-4_096);
@@ -48,13 +54,12 @@ export class DemoNode {
         if (line.startsWith('{')) resolve(JSON.parse(line).addresses);
       });
       child.on('error', reject);
-      child.on('exit', (code, signal) =>
+      child.on('close', (code, signal) =>
         reject(new Error(`the server exited with ${code ?? signal}:\n${this.errors}`)),
       );
     });
     const late = setTimeout(() => child.kill('SIGKILL'), START_MS);
-    this.listeners = { ...this.listeners, ...(await ready) };
-    clearTimeout(late);
+    this.listeners = { ...this.listeners, ...(await ready.finally(() => clearTimeout(late))) };
     return child.pid;
   }
 

@@ -1,0 +1,144 @@
+// `make test-upgrade FROM=commit`: upgrades a loaded cluster of three nodes from that commit to this checkout, rolls it back, upgrades it
+// again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
+/* global AbortController */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { freePorts } from '@tidemark/cli';
+import { Admin } from '@tidemark/client';
+import { METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { DemoNode } from '../../deploy/demo/server.js';
+import { Load, readAll, requireKept } from '../../deploy/test-compose/load.js';
+import { pause, run, say, step, until } from '../../deploy/test-compose/steps.js';
+import { FeatureLoad } from './feature-load.js';
+import { commandOf, previousBuild, REPOSITORY } from './previous-build.js';
+
+const TOPIC = 'orders';
+const PARTITIONS = 6;
+const RATE = 500;
+/** Time in each combination of versions. Long enough for checkpoints, compaction and scheduled records. */
+const STAY_MS = 4_000;
+const STEP_MS = 120_000;
+
+const stopping = new AbortController();
+for (const name of ['SIGINT', 'SIGTERM'])
+  process.on(name, () => stopping.abort(new Error(`stopped by ${name}`)));
+const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, stopping.signal, body);
+
+const folder = mkdtempSync(join(tmpdir(), 'tidemark-upgrade-'));
+const peerPorts = await freePorts(3);
+const settings = [
+  'cluster.id=upgrade',
+  `controller.quorum.voters=${peerPorts.map((port, at) => `${at + 1}@127.0.0.1:${port}`)}`,
+  'log.cleaner.backoff.ms=500',
+];
+const nodes = peerPorts.map((port, at) => new DemoNode(at + 1, join(folder, `n${at + 1}`), port, settings));
+const current = { name: 'this version', checkout: REPOSITORY };
+const previous = { name: 'the previous version', checkout: '' };
+let admin;
+
+function requireMatch(text, pattern) {
+  if (!pattern.test(text)) throw new Error(`expected ${pattern} in: ${text}`);
+}
+
+async function level() {
+  const { features } = await admin.describeCluster();
+  return features.find(({ name }) => name === 'metadata.version').level;
+}
+
+async function restart(node, version, stopSignal = 'SIGTERM') {
+  await check(`${stopSignal} to node ${node.id}, then start ${version.name}`, async (signal) => {
+    const code = await node.end(stopSignal);
+    if (stopSignal === 'SIGTERM' && code !== 0) throw new Error(`it exited with ${code}:\n${node.errors}`);
+    await node.start(commandOf(version.checkout));
+    await until('all replicas are in sync', signal, async () => {
+      const cluster = await admin.describeCluster();
+      return cluster.underReplicatedPartitionCount === 0 && cluster.nodes.every(({ fenced }) => !fenced);
+    });
+    await pause(STAY_MS, signal);
+    const ended = nodes.find(({ child }) => child.exitCode !== null);
+    if (ended !== undefined) throw new Error(`node ${ended.id} has exited:\n${ended.errors}`);
+  });
+}
+
+/** Returns the message of the error with which `work` must fail. */
+const failureOf = (work) =>
+  work.then(
+    () => Promise.reject(new Error('it succeeded')),
+    (error) => error.message,
+  );
+
+const raise = (signal) =>
+  run([process.execPath, commandOf(REPOSITORY), 'cluster', 'upgrade', '-y', '--brokers', nodes[0].address], {
+    signal,
+  });
+
+async function upgradeAndRollBack() {
+  const initialLevel = await level();
+  const isRaised = initialLevel < METADATA_VERSION_LEVEL;
+  const [first, second, third] = nodes;
+  for (const node of nodes) await restart(node, current);
+  // After a crash, the previous version has to recover the files of this one.
+  await restart(third, previous, 'SIGKILL');
+  if (isRaised) {
+    await check('the level cannot be raised while a node runs the previous version', async (signal) => {
+      requireMatch(await failureOf(raise(signal)), new RegExp(`node 3 supports up to ${initialLevel}`));
+    });
+  }
+  for (const node of [second, first]) await restart(node, previous);
+  await restart(second, current, 'SIGKILL');
+  for (const node of [third, first]) await restart(node, current);
+  if (!isRaised) return;
+  await check(`raise metadata.version from ${initialLevel} to ${METADATA_VERSION_LEVEL}`, async (signal) => {
+    if ((await level()) !== initialLevel) throw new Error('the level has changed by itself');
+    await raise(signal);
+    if ((await level()) !== METADATA_VERSION_LEVEL) throw new Error('the level has not changed');
+    await pause(STAY_MS, signal);
+  });
+  await check('the previous version refuses the data and gives the reason', async () => {
+    await second.end('SIGTERM');
+    requireMatch(await failureOf(second.start(commandOf(previous.checkout))), /newer version/);
+  });
+  await restart(second, current, 'SIGKILL');
+  await restart(first, current, 'SIGKILL');
+}
+
+let failure;
+try {
+  const from = process.argv[2];
+  await check(
+    `build ${from}`,
+    async (signal) => void (previous.checkout = await previousBuild(from, folder, signal)),
+    900_000,
+  );
+  await check(`start three nodes of ${previous.name}`, async () => {
+    await Promise.all(nodes.map((node) => node.start(commandOf(previous.checkout))));
+  });
+  const brokers = nodes.map(({ address }) => address);
+  admin = new Admin({ brokers });
+  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS }]);
+  const load = new Load(brokers, TOPIC, RATE);
+  const library = await import(pathToFileURL(join(previous.checkout, 'packages/client/dist/index.js')).href);
+  const features = new FeatureLoad(library, brokers);
+  await check('start the load', async (signal) => {
+    await features.start(admin);
+    await pause(STAY_MS, signal);
+  });
+  await upgradeAndRollBack();
+  await check('check the records', async (signal) => {
+    await load.stop();
+    const errors = [...load.errors, ...features.errors];
+    if (errors.length > 0) throw new Error(`the clients got ${errors.length} errors, first: ${errors[0]}`);
+    requireKept(load.acknowledged, await readAll(brokers, TOPIC, PARTITIONS));
+    const others = await features.finish(signal);
+    return `${load.acknowledged.size} plain records, ${others}; slowest acknowledgement ${Math.round(load.slowestMs)} ms`;
+  });
+} catch (error) {
+  failure = error;
+} finally {
+  await Promise.all(nodes.map((node) => node.end('SIGKILL')));
+  rmSync(folder, { recursive: true, force: true });
+}
+say(failure === undefined ? 'passed' : `FAILED: ${failure.message}`);
+process.exit(failure === undefined ? 0 : 1);
