@@ -284,7 +284,7 @@ describe('a long poll', () => {
       const { results } = await broker.call(logService.Fetch, {
         maxBytes: batch.length,
         partitions: [
-          { topic: 't', partition: 0 },
+          { topic: 't', partition: 0, fetchOffset: turn },
           { topic: 't', partition: 1 },
         ],
       });

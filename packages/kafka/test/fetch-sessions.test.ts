@@ -54,6 +54,16 @@ describe('the cache of fetch sessions', () => {
     expect(newsIn(poll(cache, [id, 4]))).to.deep.equal([]);
   });
 
+  it('reads the partitions that have returned records last the next time', () => {
+    const cache = new FetchSessionCache(1);
+    const recordsOf = (served: number) => ({
+      change: (answer: FetchAnswer) => ({ ...answer, sizeBytes: answer.partition === served ? 1 : 0 }),
+    });
+    const id = idOf(poll(cache, [0, 0], partitionsUpTo(3), recordsOf(0)));
+    expect(poll(cache, [id, 1], [wanted(0, 1)], recordsOf(1))).to.deep.include({ read: [1000, 2000, 1] });
+    expect(poll(cache, [id, 2])).to.deep.include({ read: [2000, 1, 1000] });
+  });
+
   it('adds, moves and forgets partitions, and ends when none is left', () => {
     const cache = new FetchSessionCache(1);
     const id = idOf(poll(cache, [0, 0], partitionsUpTo(2)));

@@ -19,7 +19,7 @@ import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
 import type { Partition } from './partition.ts';
-import { fetchFailure, readPartition } from './partition-read.ts';
+import { fetchFailure, keepsTurn, readPartition } from './partition-read.ts';
 import { Pauses } from './pauses.ts';
 import type { FetchOutcome, FetchPartition, PartitionAddress } from './requests.ts';
 
@@ -102,7 +102,7 @@ export class FetchSession {
   readonly #readBarrier: ReadBarrier;
   readonly #entries = new Map<string, Entry>();
   /** Entries that may have readable data, in round-robin order. */
-  readonly #ready = new Set<Entry>();
+  #ready = new Set<Entry>();
   /** Bytes known to be readable in ready entries; Infinity when unknown. */
   #readyBytes = 0;
   #held: Timer | undefined;
@@ -256,7 +256,7 @@ export class FetchSession {
     let left = taken;
     let bytes = 0;
     const beyondEnd = new BeyondEndCheck(this.#readBarrier);
-    // Visits each entry once per push. Entries that returned data move to the end and are tried again in the next push.
+    // Visits each entry once per push. Entries that got their share move to the end. The push ends with the first one that did not.
     for (const entry of [...this.#ready]) {
       if (left <= 0) {
         // The remaining entries have waited as long as the pushed ones, so the next push includes them without delay.
@@ -264,13 +264,14 @@ export class FetchSession {
         break;
       }
       this.#ready.delete(entry);
-      let outcome = await readPartition(entry.partition, {
+      const range = {
         offset: entry.offset,
         currentLeaderEpoch: entry.currentLeaderEpoch,
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: bytes === 0,
-      });
+      };
+      let outcome = await readPartition(entry.partition, range);
       if (isBeyondEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
       if (this.#closed) break;
       if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
@@ -283,10 +284,11 @@ export class FetchSession {
         bytes += outcome.sizeBytes;
         pushes.push({ ...outcome, positionId: entry.request.positionId });
         if (entry.isBehind) this.#markReady(entry, Infinity);
-      } else if (bytes > 0 && entry.isBehind) {
-        // The next batch may not have fit beside the data of other partitions, so this entry comes first in the next push. If the entry was
-        // read alone and returned nothing, compaction has left a gap and another read would return the same.
-        this.#markReady(entry, Infinity);
+      }
+      if (keepsTurn(range, entry.request.maxBytes, outcome)) {
+        this.#ready = new Set([entry, ...this.#ready]);
+        this.#readyBytes = Infinity;
+        break;
       }
     }
     this.#credit -= bytes;

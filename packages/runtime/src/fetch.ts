@@ -1,12 +1,20 @@
-// The read path: read the available data. If that is less than `minBytes`, wait for the high watermarks to advance and read once more. The
-// memory for a response is reserved in the response budget before reading.
+// The read path: read the available data. If that is all there is and less than `minBytes`, wait for the high watermarks to advance and read
+// once more. The memory for a response is reserved in the response budget before reading.
 
 import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
 import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { ByteBudget } from './byte-budget.ts';
+import { FetchOrder, type FetchPosition } from './fetch-order.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
 import type { Partition } from './partition.ts';
-import { afterEmptyBatches, fetchFailure, isWithoutRecords, readPartition } from './partition-read.ts';
+import {
+  afterEmptyBatches,
+  fetchFailure,
+  hasMore,
+  isWithoutRecords,
+  keepsTurn,
+  readPartition,
+} from './partition-read.ts';
 import type {
   FetchAnswer,
   FetchOutcome,
@@ -18,21 +26,26 @@ import type {
 /** Throttle time for clients when too many fetches are waiting, in ms. */
 const FULL_THROTTLE_MS = 500;
 
-/**
- * Added to `#start` for each request. Multiples of the golden ratio do not repeat, so each partition gets its turn even if the client rotates
- * its partitions as well, or if several clients take turns.
- */
-const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
-
 export interface Fetching {
   readonly answer: Promise<FetchAnswer | Failure>;
   /** Called when the client has disconnected. Stops waiting. */
   cancel(): void;
 }
 
-interface Target {
+/** A requested partition that this broker has. */
+interface Target extends FetchPosition {
   readonly request: FetchPartition;
-  readonly partition: Partition | Failure;
+  readonly partition: Partition;
+  /** Its index in the request. */
+  readonly at: number;
+}
+
+interface Targets {
+  readonly found: readonly Target[];
+  /** The errors of the other partitions, at their indexes in the request. */
+  readonly missing: readonly FetchOutcome[];
+  /** Maximum size of the response, in bytes. */
+  readonly maxBytes: number;
 }
 
 export class FetchPath {
@@ -41,8 +54,7 @@ export class FetchPath {
   readonly #responses: ByteBudget;
   readonly #maxBytes: number;
   readonly #readBarrier: ReadBarrier;
-  /** Where the next request starts to read, as a fraction of its partitions. Varies so that no partition is always served last. */
-  #start = 0;
+  readonly #order = new FetchOrder();
 
   /** `maxBytes`: the broker's `fetch.max.bytes`. */
   constructor(
@@ -80,21 +92,19 @@ export class FetchPath {
   }
 
   async #fetch(request: FetchRequest, onWait: (cancel: () => void) => void): Promise<FetchAnswer | Failure> {
-    const targets = request.partitions.map((each): Target => ({
-      request: each,
-      partition: this.#find(each.address),
-    }));
-    const partitions = targets.flatMap(({ partition }) => (isFailure(partition) ? [] : [partition]));
-    const start = Math.floor(this.#start * targets.length);
-    this.#start = (this.#start + GOLDEN_RATIO) % 1;
+    const targets = this.#targets(request);
+    const partitions = targets.found.map(({ partition }) => partition);
     const { isolationLevel } = request;
     const seen = readableBytes(partitions, isolationLevel);
     const seenDisturbances = disturbances(partitions);
-    const first = await this.#read(targets, request, start);
+    const first = await this.#read(targets, request);
     if (isFailure(first)) return first;
-    const missing = Math.max(1, request.minBytes) - sizeOf(first);
+    const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - sizeOf(first);
     const failed = first.some((outcome) => outcome.failure !== undefined);
-    if (missing <= 0 || failed || request.maxWaitMs <= 0) return { outcomes: first, throttleMs: 0 };
+    // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
+    const hasBacklog = sizeOf(first) > 0 && first.some((outcome) => hasMore(outcome, isolationLevel));
+    if (missing <= 0 || hasBacklog || failed || request.maxWaitMs <= 0)
+      return { outcomes: first, throttleMs: 0 };
     // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
     const since = readableBytes(partitions, isolationLevel) - seen;
     const isDisturbed = disturbances(partitions) !== seenDisturbances;
@@ -105,7 +115,7 @@ export class FetchPath {
       const reason = await waiting.woken;
       if (reason === 'cancelled') return { outcomes: [], throttleMs: 0 };
       if (reason === 'full') {
-        const again = await this.#read(targets, request, start);
+        const again = await this.#read(targets, request);
         return isFailure(again) ? again : { outcomes: again, throttleMs: FULL_THROTTLE_MS };
       }
       // Nothing has happened, so another read would return the same.
@@ -113,48 +123,57 @@ export class FetchPath {
         readableBytes(partitions, isolationLevel) === seen && disturbances(partitions) === seenDisturbances;
       if (isSame && sizeOf(first) === 0) return { outcomes: first, throttleMs: 0 };
     }
-    const second = await this.#read(targets, request, start);
+    const second = await this.#read(targets, request);
     return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };
   }
 
-  /** Reads the partitions from `start` on. The outcomes keep the order of the request. */
+  #targets({ partitions, maxBytes }: FetchRequest): Targets {
+    const found: Target[] = [];
+    const missing = new Array<FetchOutcome>(partitions.length);
+    let wanted = 0;
+    for (const [at, request] of partitions.entries()) {
+      const partition = this.#find(request.address);
+      if (isFailure(partition)) missing[at] = fetchFailure(request.address, partition);
+      else found.push({ request, partition, offset: request.fetchOffset, at });
+      wanted += request.maxBytes;
+    }
+    return { found, missing, maxBytes: Math.min(maxBytes, this.#maxBytes, wanted) };
+  }
+
+  /** The outcomes keep the order of the request. */
   async #read(
-    targets: readonly Target[],
-    request: FetchRequest,
-    start: number,
+    { found, missing, maxBytes: taken }: Targets,
+    { isolationLevel, maxBytes }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
-    const limit = Math.min(request.maxBytes, this.#maxBytes);
-    const wanted = targets.reduce((sum, { request: each }) => sum + each.maxBytes, 0);
-    const taken = Math.min(limit, wanted);
     if (!(await this.#responses.take(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
     }
-    const outcomes = new Array<FetchOutcome>(targets.length);
-    let left = limit;
-    let anything = false;
+    const outcomes = missing.slice();
+    const served: FetchPosition[] = [];
+    const skipped: FetchPosition[] = [];
+    let left = Math.min(maxBytes, this.#maxBytes);
     const beyondEnd = new BeyondEndCheck(this.#readBarrier);
-    for (let turn = 0; turn < targets.length; turn++) {
-      const at = (start + turn) % targets.length;
-      const { request: each, partition } = targets[at]!;
-      if (isFailure(partition)) {
-        outcomes[at] = fetchFailure(each.address, partition);
-        continue;
-      }
+    for (const target of this.#order.sorted(found)) {
+      const { request, partition, offset } = target;
+      const isFirst = served.length === 0;
       const range = {
-        offset: each.fetchOffset,
-        currentLeaderEpoch: each.currentLeaderEpoch,
-        isolationLevel: request.isolationLevel,
-        maxBytes: Math.min(each.maxBytes, left),
-        atLeastOne: !anything,
+        offset,
+        currentLeaderEpoch: request.currentLeaderEpoch,
+        isolationLevel,
+        maxBytes: Math.min(request.maxBytes, left),
+        atLeastOne: isFirst,
       };
       const reading = readPartition(partition, range);
       let outcome = reading instanceof Promise ? await reading : reading;
       if (isWithoutRecords(outcome)) outcome = await afterEmptyBatches(partition, range, outcome);
-      if (isBeyondEnd(outcome, range.offset)) outcome = await beyondEnd.confirm(partition, outcome);
-      outcomes[at] = outcome;
+      if (isBeyondEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
+      outcomes[target.at] = outcome;
+      if (outcome.sizeBytes > 0) served.push(target);
+      if (keepsTurn(range, request.maxBytes, outcome))
+        skipped.push({ partition, offset: outcome.nextOffset });
       left = Math.max(0, left - outcome.sizeBytes);
-      anything ||= outcome.sizeBytes > 0;
     }
+    this.#order.responded(served, skipped);
     // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.
     this.#responses.giveBack(taken - sizeOf(outcomes));
     return outcomes;

@@ -97,6 +97,21 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     : outcomeOf(answer);
 }
 
+/** Whether the reader could read on after this outcome. */
+export function hasMore(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
+  const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
+  return outcome.failure === undefined && outcome.nextOffset < endOffset;
+}
+
+/**
+ * Whether a partition must come before the others in the next response, because it got less than it would have got as the first one: its next
+ * batch did not fit, or only a rest of the response was left for it. `partitionMaxBytes` is the reader's limit for the partition.
+ */
+export function keepsTurn(range: ReadRange, partitionMaxBytes: number, outcome: FetchOutcome): boolean {
+  if (range.atLeastOne || !hasMore(outcome, range.isolationLevel)) return false;
+  return outcome.sizeBytes === 0 || range.maxBytes < partitionMaxBytes;
+}
+
 /** A storage error becomes the response of this read. Any other error is rethrown. */
 function storageFailure(cause: unknown): Failure {
   if (cause instanceof TidemarkError) return failure(cause.error, cause.message);

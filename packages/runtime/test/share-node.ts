@@ -50,7 +50,7 @@ export class ShareNode extends ReplicaNode {
   static override async start(): Promise<ShareNode> {
     const node = new ShareNode();
     await node.open();
-    node.topicId = await node.createTopic('t');
+    node.topicId = await node.createTopic('t', { partitions: 2 });
     node.#stateTopicId = await node.createTopic(SHARE_STATE_TOPIC, {
       replicas: [1, 2],
       isr: [1],

@@ -389,7 +389,11 @@ export class Fetcher {
       channel: connections.channel(address),
       windowBytes: settings.windowBytes,
       beginsWithBytes: window.freeBytes,
-      maxMessageBytes: Math.min(settings.windowBytes, settings.partitionMaxBytes),
+      // A push has room for several partitions, and the window for several pushes.
+      maxMessageBytes: Math.min(
+        settings.windowBytes,
+        Math.max(settings.partitionMaxBytes, Math.floor(settings.windowBytes / 4)),
+      ),
       minBytes: settings.minBytes,
       maxWaitMs: settings.maxWaitMs,
       ...{ isolationLevel: settings.isolationLevel, readerId },

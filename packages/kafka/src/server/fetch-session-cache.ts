@@ -92,6 +92,7 @@ export class FetchSessionCache {
       finish(results) {
         // The client has sent another request in the meantime, on another connection.
         if (session.epoch !== epoch) return { sessionId, error: 'INVALID_FETCH_SESSION_EPOCH', results: [] };
+        session.rotate(all, results);
         return { sessionId, results: newsOf(all, results) };
       },
     };
@@ -111,6 +112,7 @@ export class FetchSessionCache {
     const isValid = session.partitionCount === partitions.length;
     if (!isValid || !this.#makeRoom(partitions.length, nowMs)) return { sessionId: NO_SESSION, results };
     newsOf(session.partitions, results);
+    session.rotate(session.partitions, results);
     this.#add(session);
     return { sessionId: id, results };
   }

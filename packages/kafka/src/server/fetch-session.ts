@@ -50,6 +50,18 @@ export class FetchSession {
     }
     for (const reference of forgotten) this.#partitions.delete(keyOf(reference));
   }
+
+  /**
+   * Moves the partitions that have returned records to the end, because the client cannot reorder those of a session. There is one result for
+   * each partition, in the same order.
+   */
+  rotate(partitions: readonly SessionPartition[], results: readonly FetchAnswer[]): void {
+    for (const [at, partition] of partitions.entries()) {
+      if (results[at]!.sizeBytes === 0) continue;
+      const key = keyOf(partition);
+      if (this.#partitions.delete(key)) this.#partitions.set(key, partition);
+    }
+  }
 }
 
 /** Without a spread, which would double the memory. */

@@ -36,8 +36,12 @@ export class ShareFetchPath {
   readonly #maxWaiting: number;
   /** Ends the wait of each waiting request. */
   readonly #waiting = new Set<() => void>();
-  /** Where the next request begins, so that no partition is always served last. */
-  #start = 0;
+  /**
+   * The number of the last request that began with the partition. It is kept for each group and partition, because a common counter can give
+   * one group the same start every time.
+   */
+  readonly #lastFirst = new WeakMap<SharePartitionLeader, number>();
+  #requestCount = 0;
   #isClosed = false;
 
   /** `maxWaiting` limits the number of waiting requests. Further ones are answered at once. */
@@ -84,11 +88,10 @@ export class ShareFetchPath {
     }
     const taken = Math.min(wish.maxBytes, partitions.length * PARTITION_BYTES);
     if (!(await this.#responses.take(taken))) return partitions.map(() => OVERLOADED);
-    this.#start += 1;
     let leftBytes = taken;
     let { maxRecords } = wish;
-    for (let turn = 0; turn < partitions.length && leftBytes > 0 && maxRecords > 0; turn++) {
-      const at = (this.#start + turn) % partitions.length;
+    for (const at of this.#order(member, partitions)) {
+      if (leftBytes <= 0 || maxRecords <= 0) break;
       const partition = partitions[at]!;
       if (!partition.hasNews(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
@@ -103,6 +106,16 @@ export class ShareFetchPath {
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.giveBack(taken - sizeOf(answer));
     return answer;
+  }
+
+  /** The indexes of the partitions with news, beginning with the one that has not been first for the longest time. */
+  #order(member: string, partitions: readonly SharePartitionLeader[]): readonly number[] {
+    const lastFirst = (at: number): number => this.#lastFirst.get(partitions[at]!) ?? 0;
+    const order = [...partitions.keys()]
+      .filter((at) => partitions[at]!.hasNews(member))
+      .sort((one, other) => lastFirst(one) - lastFirst(other));
+    if (order[0] !== undefined) this.#lastFirst.set(partitions[order[0]]!, ++this.#requestCount);
+    return order;
   }
 
   /** Resolves when records may be available, after `leftMs`, or when the request is cancelled. */

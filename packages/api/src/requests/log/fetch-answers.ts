@@ -54,21 +54,42 @@ export const MAX_DECODED_BYTES = 1024 * 1024;
 const OBJECT_BYTES = 64;
 
 /** The remaining allowance for decoded records in one response, in bytes. */
-export interface DecodeAllowance {
+interface DecodeAllowance {
   leftBytes: number;
+}
+
+/**
+ * Decodes up to `maxBytes` of a response. There is one result for each partition of the request. Records are larger than their batches, so one
+ * partition can use up the limit. The partition that is decoded first therefore changes as the reader advances.
+ */
+export function decodeAll(
+  context: BrokerContext,
+  partitions: readonly FetchPartitionOutput[],
+  results: readonly FetchAnswer[],
+  maxBytes: number,
+): FetchAnswer[] {
+  const withBatches = [...results.keys()].filter((at) => results[at]!.sizeBytes > 0);
+  const progress = withBatches.reduce((sum, at) => (sum + partitions[at]!.fetchOffset) % 2 ** 32, 0);
+  // Fibonacci hashing, because a reader that advances in equal steps must not get the same start each time.
+  const start = Math.floor(((Math.imul(progress, 0x9e3779b1) >>> 0) / 2 ** 32) * withBatches.length);
+  const allowance = { leftBytes: maxBytes };
+  const all = [...results];
+  for (const at of [...withBatches.slice(start), ...withBatches.slice(0, start)]) {
+    all[at] = decoded(context, partitions[at]!, results[at]!, allowance);
+  }
+  return all;
 }
 
 /**
  * Replaces the batches by their records from the fetch offset on. Decoding stops when the allowance is used up, but returns at least one
  * record of the first partition that has any. The client continues after the last offset it received.
  */
-export function decoded(
+function decoded(
   context: BrokerContext,
   wire: FetchPartitionOutput,
   answer: FetchAnswer,
   allowance: DecodeAllowance,
 ): FetchAnswer {
-  if (answer.sizeBytes === 0) return answer;
   if (allowance.leftBytes <= 0) return { ...answer, parts: NO_PARTS, sizeBytes: 0, records: [] };
   const cursor = new RecordCursor({
     codecs: context.codecs,

@@ -10,7 +10,7 @@ import {
 import { sizeOf, type FetchOutcome, type FetchPartition, type PartitionAddress } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import { decoded, fetchAnswerOf, MAX_DECODED_BYTES, type DecodeAllowance } from './fetch-answers.ts';
+import { decodeAll, fetchAnswerOf, MAX_DECODED_BYTES } from './fetch-answers.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { watchStall } from './stalled-reader.ts';
 import { checkedByHandler } from '../../access/access-rule.ts';
@@ -86,7 +86,6 @@ async function fetched(
   const serverMax = context.config.get('fetch.max.bytes');
   const wanted = request.maxBytes === 0 ? serverMax : Math.min(request.maxBytes, serverMax);
   const maxBytes = request.decodeRecords ? Math.min(wanted, MAX_DECODED_BYTES) : wanted;
-  const allowance: DecodeAllowance = { leftBytes: maxBytes };
   const results = await answerPartitions(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
@@ -108,12 +107,10 @@ async function fetched(
       giveBackWhenSent(context, call, sizeOf(answer.outcomes));
       return answer.outcomes.length === 0 ? partitions.map(() => cancelled) : answer.outcomes;
     },
-    (wire, result) => {
-      const answer = fetchAnswerOf(wire, wire.positionId, result);
-      return request.decodeRecords ? decoded(context, wire, answer, allowance) : answer;
-    },
+    (wire, result) => fetchAnswerOf(wire, wire.positionId, result),
   );
-  return { results, throttleMs };
+  if (!request.decodeRecords) return { results, throttleMs };
+  return { results: decodeAll(context, request.partitions, results, maxBytes), throttleMs };
 }
 
 const cancelled = failure('REQUEST_TIMED_OUT', 'the request was cancelled');
