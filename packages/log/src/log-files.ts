@@ -85,11 +85,11 @@ export class LogFiles {
 
   /** Persists the producer state that an empty log starts with. Creates the segment's file, without which recovery ignores snapshots. */
   async saveInitialProducers(): Promise<void> {
-    const { segments, producers, directory } = this.#state;
+    const { segments, producers, directory, nextOffset } = this.#state;
     if (producers.size === 0) return;
     const { active } = segments;
     await openForWriting(active, this.#state, this.#context);
-    const bytes = encodeProducerSnapshot(producers.entries());
+    const bytes = encodeProducerSnapshot(producers.snapshot(nextOffset));
     await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
   }
 
@@ -98,7 +98,11 @@ export class LogFiles {
     const { nextOffset, producers, segments } = this.#state;
     // The first batch of an empty log may begin below its end. If that batch is torn, recovery must not take it for synced.
     const recoveryPoint = segments.sizeBytes === 0 ? segments.active.baseOffset : nextOffset;
-    return { offset: nextOffset, bytes: encodeProducerSnapshot(producers.entries()), recoveryPoint };
+    return {
+      offset: nextOffset,
+      bytes: encodeProducerSnapshot(producers.snapshot(nextOffset)),
+      recoveryPoint,
+    };
   }
 
   async saveEpochs(): Promise<void> {

@@ -28,7 +28,7 @@ import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.
 import { LogRetention } from './retention/log-retention.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
-import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer/producer-snapshot.ts';
+import { encodeProducerSnapshot, readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer/producer-state.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import type { TimestampedOffset } from './read/record-time.ts';
@@ -320,8 +320,9 @@ export class PartitionLog {
    * snapshot, with at most 1,000 producers (143 KB). Undefined if there are none.
    */
   producersAtStart(): Uint8Array | undefined {
-    const entries = this.#state.producers.sequencesAt(this.logStartOffset, MAX_PRODUCERS_AT_START);
-    return entries.length === 0 ? undefined : encodeProducerSnapshot(entries);
+    const { producers, logStartOffset, nextOffset } = this.#state;
+    const snapshot = producers.sequencesAt(logStartOffset, MAX_PRODUCERS_AT_START, nextOffset);
+    return snapshot.entries.length === 0 ? undefined : encodeProducerSnapshot(snapshot);
   }
 
   /** The producer with the oldest open transaction; undefined if no transaction is open. */
@@ -331,6 +332,19 @@ export class PartitionLog {
 
   producer(producerId: ProducerId): ProducerEntry | undefined {
     return this.#state.producers.entry(producerId);
+  }
+
+  /**
+   * Whether a producer without state may have written to this log: its state has expired or was evicted, or this replica has never seen its
+   * batches. Otherwise its first batch must have sequence 0.
+   */
+  mayHaveForgotten(producerId: ProducerId): boolean {
+    return this.#state.producers.forgottenAt(this.nextOffset).has(producerId);
+  }
+
+  /** Called by a new leader: no producer with an ID from `nextProducerId` on has written to this log yet. */
+  boundForgottenProducers(nextProducerId: ProducerId): void {
+    this.#state.producers.forgottenAt(this.nextOffset).bound(nextProducerId);
   }
 
   /** Whether `append` would begin a transaction with this batch. False for repeated and invalid batches. */
@@ -376,8 +390,9 @@ export class PartitionLog {
   ): Promise<Offset> {
     return this.#exclusively(async () => {
       await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
-      if (producers === undefined) return;
-      this.#state.producers.restore(decodeProducerSnapshot(producers) ?? []);
+      const snapshot = producers && readProducerSnapshot(producers);
+      if (snapshot === undefined) return;
+      this.#state.producers.restore(snapshot, offset);
       await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
     });
   }

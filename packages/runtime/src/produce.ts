@@ -13,7 +13,7 @@ import {
   TidemarkError,
 } from '@tidemark/core';
 import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX } from '@tidemark/record';
-import { RefusedBatches } from './refused-batches.ts';
+import type { FirstSequences } from './first-sequences.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
 import { endOf, type Appended, type Partition } from './partition.ts';
 import type {
@@ -64,7 +64,7 @@ export class ProducePath {
   readonly #limits: ProduceLimits;
   readonly #joins: TransactionJoins;
   readonly #observer: ReplicaObserver | undefined;
-  readonly #refusals = new RefusedBatches();
+  readonly #firstSequences: FirstSequences;
   /** Without it, scheduled records are ordinary ones. */
   onScheduled: ScheduledListener | undefined;
 
@@ -74,6 +74,7 @@ export class ProducePath {
     codecs: Codecs,
     limits: ProduceLimits,
     joins: TransactionJoins,
+    firstSequences: FirstSequences,
     observer?: ReplicaObserver,
   ) {
     this.#find = find;
@@ -81,6 +82,7 @@ export class ProducePath {
     this.#codecs = codecs;
     this.#limits = limits;
     this.#joins = joins;
+    this.#firstSequences = firstSequences;
     this.#observer = observer;
   }
 
@@ -102,9 +104,11 @@ export class ProducePath {
 
   #production(request: ProduceRequest, attempts: readonly Attempted[]): Production {
     const writes: Promise<unknown>[] = [];
-    for (const attempt of attempts) {
-      // `acknowledged` reports a failed write. Here only its end matters.
-      if ('appended' in attempt) writes.push(attempt.appended.written.catch(() => undefined));
+    for (const [at, attempt] of attempts.entries()) {
+      if (!('appended' in attempt)) continue;
+      // `acknowledged` reports a failed write to the producer.
+      const reverted = (): void => this.#firstSequences.rejected(request.partitions[at]!, attempt.partition);
+      writes.push(attempt.appended.written.catch(reverted));
     }
     const released = writes.length === 0 ? NOTHING : Promise.all(writes).then(() => undefined);
     return { outcomes: this.#settle(request, attempts), released };
@@ -117,17 +121,21 @@ export class ProducePath {
     nowMs: number,
   ): Attempted | Promise<Attempted> {
     const partition = this.#find(request.address);
-    if (isFailure(partition)) return { ...request.address, failure: partition };
+    if (isFailure(partition)) {
+      this.#firstSequences.rejected(request);
+      return { ...request.address, failure: partition };
+    }
+    const reject = (failed: Failure): ProduceOutcome => {
+      this.#firstSequences.rejected(request, partition);
+      return outcomeOf(partition, failed);
+    };
     if (isInternalTopic(partition.topic)) {
       const message = `only brokers can write to ${partition.topic}; commit offsets instead`;
-      return outcomeOf(partition, failure('INVALID_TOPIC_EXCEPTION', message));
+      return reject(failure('INVALID_TOPIC_EXCEPTION', message));
     }
     const refused =
       partition.checkLeader(request.currentLeaderEpoch) ?? partition.checkAppend(production.acks);
-    if (refused !== undefined) {
-      this.#refusals.refused(partition, request.bytes, this.#clock.monotonicMs());
-      return outcomeOf(partition, refused);
-    }
+    if (refused !== undefined) return reject(refused);
     const { settings } = partition;
     const createTime = settings.timestampType === 'CreateTime';
     const valid = validateBatches(request.bytes, {
@@ -140,9 +148,7 @@ export class ProducePath {
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
       markedHeader: this.onScheduled === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
     });
-    if (!valid.ok) return outcomeOf(partition, valid);
-    const early = this.#refusals.check(partition, valid.batches[0]!, this.#clock.monotonicMs());
-    if (early !== undefined) return outcomeOf(partition, early);
+    if (!valid.ok) return reject(valid);
     const { bytes } = request;
     const produced = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
       ? withoutScheduled(bytes, valid.batches, nowMs, {
@@ -150,22 +156,25 @@ export class ProducePath {
           maxInflatedBytes: this.#limits.maxInflatedBatchBytes,
         })
       : { ...valid, bytes };
-    if (!produced.ok) return outcomeOf(partition, produced);
-    if (!valid.batches.some((batch) => batch.isTransactional)) {
-      return this.#append(partition, produced, production);
-    }
+    if (!produced.ok) return reject(produced);
+    const append = (): Attempted => {
+      const attempt =
+        this.#firstSequences.check(request.address, partition, valid.batches) ??
+        this.#append(partition, produced, production);
+      return isFailure(attempt) ? reject(attempt) : attempt;
+    };
+    if (!valid.batches.some((batch) => batch.isTransactional)) return append();
     const { transactionalId, supportsJoin = false } = production;
     const joining = this.#joins.admit(partition, valid.batches, { transactionalId, supportsJoin });
-    if (joining === undefined) return this.#append(partition, produced, production);
-    if (!(joining instanceof Promise)) return outcomeOf(partition, joining);
+    if (joining === undefined) return append();
+    if (!(joining instanceof Promise)) return reject(joining);
     return joining.then((outcome) => {
       // The role may have changed in the meantime.
       const refusedNow =
         outcome() ??
         partition.checkLeader(request.currentLeaderEpoch) ??
         partition.checkAppend(production.acks);
-      if (refusedNow !== undefined) return outcomeOf(partition, refusedNow);
-      return this.#append(partition, produced, production);
+      return refusedNow === undefined ? append() : reject(refusedNow);
     });
   }
 
@@ -173,10 +182,10 @@ export class ProducePath {
     partition: Partition,
     { bytes, batches, shift }: ProducedBatches,
     { acks, trace, traffic }: ProduceRequest,
-  ): Attempted {
+  ): Attempt | Failure {
     const startedMs = this.#clock.monotonicMs();
     const appended = partition.append(bytes, batches);
-    if (!appended.ok) return outcomeOf(partition, appended);
+    if (!appended.ok) return appended;
     if (shift !== undefined && !appended.duplicate) {
       this.onScheduled?.(partition, {
         baseOffset: appended.baseOffset,

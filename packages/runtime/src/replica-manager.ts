@@ -30,6 +30,7 @@ import { ByteBudget } from './byte-budget.ts';
 import { FetchPath, type Fetching } from './fetch.ts';
 import { FetchPurgatory } from './fetch-purgatory.ts';
 import { FetchSession } from './fetch-session.ts';
+import { FirstSequences } from './first-sequences.ts';
 import { HostedPartitions, type Unopened } from './hosted-partitions.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
 import { METADATA_TOPIC } from './metadata-batch.ts';
@@ -152,6 +153,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #purgatory: FetchPurgatory;
   readonly #offline: OfflineReplicas;
   readonly #joins: TransactionJoins;
+  readonly #firstSequences: FirstSequences;
   readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
   readonly #tasks: PeriodicTask[] = [];
@@ -226,7 +228,20 @@ export class ReplicaManager implements TransactionPartitions {
     this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
     this.#joins = new TransactionJoins();
-    this.#produce = new ProducePath(find, clock, options.codecs, limits, this.#joins, options.observer);
+    this.#firstSequences = new FirstSequences(clock);
+    this.#leaderships.follow({
+      began: ({ log }) => log.boundForgottenProducers(this.image.nextProducerId),
+      ended: () => undefined,
+    });
+    this.#produce = new ProducePath(
+      find,
+      clock,
+      options.codecs,
+      limits,
+      this.#joins,
+      this.#firstSequences,
+      options.observer,
+    );
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,
@@ -246,6 +261,7 @@ export class ReplicaManager implements TransactionPartitions {
       const isSame = (broker: BrokerId | ''): boolean =>
         image.brokerConfigs(broker) === previous.brokerConfigs(broker);
       if (!isSame('') || !isSame(self)) this.#setQuotas(image);
+      this.#firstSequences.imageChanged(image, previous);
       this.#hosted.apply(image);
     });
     this.#setQuotas(metadata.image);

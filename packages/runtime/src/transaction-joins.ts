@@ -7,9 +7,6 @@ import type { ValidatedBatch } from '@tidemark/record';
 import type { Partition } from './partition.ts';
 import type { TransactionGate, TransactionMarker } from './transactions.ts';
 
-/** Number of producers to remember after a failed join. */
-const MAX_REFUSED = 1000;
-
 const OVERTAKEN = failure('INVALID_TXN_STATE', 'the transaction ended before the batch was appended');
 
 /** The fields of a produce request that concern its transaction. */
@@ -32,8 +29,6 @@ interface Join {
 
 export class TransactionJoins {
   readonly #joining = new Map<string, { readonly join: Join; readonly joined: Promise<JoinOutcome> }>();
-  /** The lowest sequence that was rejected because its partition could not join. */
-  readonly #refused = new Map<string, number>();
   gate: TransactionGate | undefined;
 
   /** Returns undefined if the batches can be appended now. Otherwise the outcome of the join, after which the caller checks leadership again. */
@@ -60,13 +55,14 @@ export class TransactionJoins {
     const joining = this.#joining.get(key);
     if (joining !== undefined) return joining.joined;
     if (!partition.log.beginsTransaction(first)) return undefined;
-    const gap = this.#gap(partition, first, producing.supportsJoin, key);
+    const gap = producing.supportsJoin ? this.#gap(partition, first) : undefined;
     if (gap !== undefined) return gap;
     const join = { partition, producerId, producerEpoch, isOver: false };
-    const joined = this.#join(join, { ...producing, transactionalId }).then((failed): JoinOutcome => {
-      this.#remember(key, failed === undefined ? undefined : first.baseSequence);
-      return () => failed ?? (join.isOver ? OVERTAKEN : undefined);
-    });
+    const joined = this.#join(join, { ...producing, transactionalId }).then(
+      (failed): JoinOutcome =>
+        () =>
+          failed ?? (join.isOver ? OVERTAKEN : undefined),
+    );
     this.#joining.set(key, { join, joined });
     // The batches that wait are appended in the same turn, before any later request.
     const done = (): boolean => this.#joining.delete(key);
@@ -87,21 +83,11 @@ export class TransactionJoins {
     }
   }
 
-  /**
-   * A producer that is unknown in this partition starts with sequence 0. Clients without `supportsJoin` can also continue after their state
-   * has expired, but not with a batch that follows a rejected one.
-   */
-  #gap(
-    partition: Partition,
-    { producerId, baseSequence }: ValidatedBatch,
-    supportsJoin: boolean,
-    key: string,
-  ): Failure | undefined {
-    if (partition.log.producer(producerId) !== undefined) return undefined;
-    const highest = supportsJoin ? 0 : (this.#refused.get(key) ?? Infinity);
-    if (baseSequence <= highest) return undefined;
+  /** With `supportsJoin`, each transaction has its own epoch, so even a forgotten producer starts with sequence 0. */
+  #gap(partition: Partition, { producerId, baseSequence }: ValidatedBatch): Failure | undefined {
+    if (baseSequence <= 0 || partition.log.producer(producerId) !== undefined) return undefined;
     const name = partitionName(partition.topic, partition.index);
-    const message = `Producer ${producerId} begins its transaction in ${name} with sequence ${baseSequence} instead of ${highest}: earlier records of the transaction are missing. They were rejected, or the topic was deleted and created again. Abort the transaction and repeat it.`;
+    const message = `Producer ${producerId} begins its transaction in ${name} with sequence ${baseSequence} instead of 0: earlier records of the transaction are missing. They were rejected, or the topic was deleted and created again. Abort the transaction and repeat it.`;
     return failure('OUT_OF_ORDER_SEQUENCE_NUMBER', message);
   }
 
@@ -111,14 +97,5 @@ export class TransactionJoins {
   ): Promise<Failure | undefined> {
     const partition = { topic, topicId, partition: index };
     return this.gate!.join({ ...producing, producerId, producerEpoch, partition });
-  }
-
-  #remember(key: string, refused: number | undefined): void {
-    const before = this.#refused.get(key);
-    this.#refused.delete(key);
-    if (refused === undefined) return;
-    this.#refused.set(key, Math.min(refused, before ?? Infinity));
-    const [oldest] = this.#refused.keys();
-    if (this.#refused.size > MAX_REFUSED) this.#refused.delete(oldest!);
   }
 }

@@ -109,6 +109,7 @@ describe('a partition in a transaction (KIP-890)', () => {
     const outcomes = (await node.clock.settle(Promise.all(sent))).map(outcomeOf);
     expect(outcomes).to.deep.equal(['TRANSACTION_ABORTABLE', 'TRANSACTION_ABORTABLE']);
     const late = node.beginTransactional('t', written('b', { sequence: 1 }), { supportsJoin: false });
+    coordinator.answer();
     expect(outcomeOf(await node.clock.settle(late)), 'its predecessor is missing').to.equal(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
     );

@@ -161,6 +161,7 @@ export class Appender {
       segment.account(lastOffset, maxTimestamp, sizeBytes, batchRecordCount(bytes, batch.at));
       const epochStart = Math.max(batchBase, state.logStartOffset);
       epochs.assign(isLeader ? options.leaderEpoch : batch.partitionLeaderEpoch, epochStart);
+      producers.advance(batchBase, lastOffset + 1);
       const isScheduled = isScheduledBatch(batch);
       if (isScheduled) producers.addScheduled(batchBase, lastOffset, maxTimestamp, state.writtenOffset);
       if (batch.isControl && !isScheduled) {
@@ -192,7 +193,10 @@ export class Appender {
     segment.finishTimeIndex();
     const next = newSegment(this.#state, baseOffset, this.#context.clock.wallMs());
     segments.push(next);
-    group.snapshots.push({ offset: nextOffset, bytes: encodeProducerSnapshot(producers.entries()) });
+    group.snapshots.push({
+      offset: nextOffset,
+      bytes: encodeProducerSnapshot(producers.snapshot(nextOffset)),
+    });
     return next;
   }
 

@@ -27,6 +27,7 @@ export function replayProducer(
   baseOffset: number,
   lastOffset: number,
 ): AbortedTransaction | undefined {
+  producers.advance(baseOffset, lastOffset + 1);
   const producerId = batchProducerId(bytes, at);
   const isControl = batchIsControl(bytes, at);
   const baseSequence = batchBaseSequence(bytes, at);
@@ -58,7 +59,8 @@ export async function rebuildProducers(
   const firstOffset = log.segments.first.baseOffset;
   const newest = await newestSnapshot(context.disk, log.directory, offset);
   const snapshot = newest !== undefined && newest.offset >= firstOffset ? newest : undefined;
-  log.producers.restore(snapshot?.entries ?? []);
+  if (snapshot === undefined) log.producers.clear();
+  else log.producers.restore(snapshot, snapshot.offset);
   const from = snapshot?.offset ?? firstOffset;
   if (from >= offset) return;
   await replayHeaders(context, log.segments, from, offset, (bytes, at, baseOffset, lastOffset) => {

@@ -1,9 +1,11 @@
 // The `.snapshot` file in Kafka's ProducerStateManager format, version 1, with a CRC32C over everything after it. Kafka stores only the
 // latest batch of each producer. The older remembered batches follow in a trailer that Kafka ignores, so that retries of the last five
-// batches are recognized after a restart. Contract: a file with an invalid length or CRC is ignored, and an older snapshot is used.
+// batches are recognized after a restart. The IDs of forgotten producers come last; earlier versions ignore them.
+// Contract: a file with an invalid length or CRC is ignored, and an older snapshot is used.
 
 import { crc32c } from '@tidemark/record';
 import { readInt16, readInt32, readInt64, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';
+import { MAX_ID_RANGES, type IdRange } from './forgotten-producers.ts';
 import {
   addSequence,
   REMEMBERED_BATCHES,
@@ -19,16 +21,29 @@ const ENTRY_BYTES = 46;
 /** 'TMK1' */
 const TRAILER_MAGIC = 0x544d4b31;
 const OLDER_BYTES = 24;
+/** 'TMK2', followed by the number of ranges. */
+const FORGOTTEN_MAGIC = 0x544d4b32;
+const FORGOTTEN_HEADER_BYTES = 8;
+const RANGE_BYTES = 16;
 
-export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Uint8Array {
-  const kept = [...entries].map((entry) => ({
+export interface ProducerSnapshot {
+  readonly entries: readonly ProducerEntry[];
+  /** See `ForgottenProducers`. Undefined if any producer may be forgotten, as in snapshots of Kafka and of earlier versions. */
+  readonly forgotten: readonly IdRange[] | undefined;
+}
+
+export function encodeProducerSnapshot({ entries, forgotten }: ProducerSnapshot): Uint8Array {
+  const kept = entries.map((entry) => ({
     entry,
     batches: entry.batches.filter(({ epoch }) => epoch === entry.epoch).slice(-REMEMBERED_BATCHES),
   }));
   let older = 0;
   for (const { batches } of kept) older += Math.max(0, batches.length - 1);
   const trailerAt = HEADER_BYTES + kept.length * ENTRY_BYTES;
-  const bytes = new Uint8Array(trailerAt + 4 + kept.length + older * OLDER_BYTES);
+  const forgottenAt = trailerAt + 4 + kept.length + older * OLDER_BYTES;
+  const forgottenBytes =
+    forgotten === undefined ? 0 : FORGOTTEN_HEADER_BYTES + forgotten.length * RANGE_BYTES;
+  const bytes = new Uint8Array(forgottenAt + forgottenBytes);
   writeInt16(bytes, 0, SNAPSHOT_VERSION);
   writeInt32(bytes, ENTRIES_AT, kept.length);
   let at = HEADER_BYTES;
@@ -54,11 +69,17 @@ export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Uint8A
       olderAt += OLDER_BYTES;
     }
   }
+  if (forgotten !== undefined) writeForgotten(bytes, forgottenAt, forgotten);
   writeInt32(bytes, CRC_AT, crc32c(bytes.subarray(ENTRIES_AT)));
   return bytes;
 }
 
-export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | undefined {
+/** The producers in a snapshot file. Undefined if it is damaged. */
+export function decodeProducerSnapshot(bytes: Uint8Array): readonly ProducerEntry[] | undefined {
+  return readProducerSnapshot(bytes)?.entries;
+}
+
+export function readProducerSnapshot(bytes: Uint8Array): ProducerSnapshot | undefined {
   if (bytes.length < HEADER_BYTES || readInt16(bytes, 0) !== SNAPSHOT_VERSION) return undefined;
   if (readInt32(bytes, CRC_AT) >>> 0 !== crc32c(bytes.subarray(ENTRIES_AT))) return undefined;
   const count = readInt32(bytes, ENTRIES_AT);
@@ -94,7 +115,28 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
       lastTimestamp,
     });
   }
-  return entries;
+  return { entries, forgotten: hasTrailer ? readForgotten(bytes, olderAt) : undefined };
+}
+
+function writeForgotten(bytes: Uint8Array, at: number, ranges: readonly IdRange[]): void {
+  writeInt32(bytes, at, FORGOTTEN_MAGIC);
+  writeInt32(bytes, at + 4, ranges.length);
+  for (const [index, [first, last]] of ranges.entries()) {
+    const rangeAt = at + FORGOTTEN_HEADER_BYTES + index * RANGE_BYTES;
+    writeInt64(bytes, rangeAt, first);
+    writeInt64(bytes, rangeAt + 8, last);
+  }
+}
+
+function readForgotten(bytes: Uint8Array, at: number): IdRange[] | undefined {
+  const rangesAt = at + FORGOTTEN_HEADER_BYTES;
+  if (rangesAt > bytes.length || readInt32(bytes, at) !== FORGOTTEN_MAGIC) return undefined;
+  const count = readInt32(bytes, at + 4);
+  if (count < 0 || count > MAX_ID_RANGES || rangesAt + count * RANGE_BYTES > bytes.length) return undefined;
+  return Array.from({ length: count }, (_, index) => {
+    const rangeAt = rangesAt + index * RANGE_BYTES;
+    return [readInt64(bytes, rangeAt), readInt64(bytes, rangeAt + 8)];
+  });
 }
 
 /** Both parts of the file store last sequence, last offset and offset delta consecutively. */

@@ -5,6 +5,7 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import { PendingTransactions, type EndedTransaction } from '../transaction/pending-transactions.ts';
+import { ForgottenProducers } from './forgotten-producers.ts';
 import {
   ACCEPTED,
   addSequence,
@@ -17,6 +18,7 @@ import {
   type SequenceCheck,
   type SequencedBatch,
 } from './producer-sequences.ts';
+import type { ProducerSnapshot } from './producer-snapshot.ts';
 
 /** Ends a transaction. `isStrict`: the transaction has version 2, so the epoch must be above that of its records (KIP-1228). */
 export interface ProducerMarker {
@@ -37,6 +39,9 @@ export class ProducerState {
   /** Producers without an open transaction, least recently used first. */
   readonly #idle = new Map<number, ProducerEntry>();
   readonly #transactions = new PendingTransactions();
+  #forgotten = new ForgottenProducers();
+  /** The end of the last batch that this state has seen. */
+  #endOffset = 0;
 
   constructor(maxProducers: number) {
     this.#maxProducers = maxProducers;
@@ -55,6 +60,23 @@ export class ProducerState {
     return this.#idle.get(producerId) ?? this.#transactions.open.get(producerId);
   }
 
+  /** Called for every batch in append order, with or without a producer. The producers of skipped offsets are not known. */
+  advance(baseOffset: number, endOffset: number): void {
+    if (baseOffset > this.#endOffset) this.#forgotten.isUnbounded = true;
+    this.#endOffset = endOffset;
+  }
+
+  /** The forgotten producers of a log that ends at `endOffset`. */
+  forgottenAt(endOffset: number): ForgottenProducers {
+    this.advance(endOffset, endOffset);
+    return this.#forgotten;
+  }
+
+  /** The state of a log that ends at `endOffset`. */
+  snapshot(endOffset: number): ProducerSnapshot {
+    return { entries: [...this.entries()], forgotten: this.forgottenAt(endOffset).ranges };
+  }
+
   /** The producer with the oldest open transaction. */
   get oldestOpen(): ProducerEntry | undefined {
     const [oldest] = this.#transactions.open.values();
@@ -69,7 +91,7 @@ export class ProducerState {
   /** Checks a batch before the leader appends it. */
   check(batch: SequencedBatch): SequenceCheck {
     const entry = batch.producerId < 0 ? undefined : this.entry(batch.producerId);
-    // An unknown producer can start at any sequence, because its state may have expired or been deleted with its records.
+    // The caller checks the first sequence of an unknown producer, see `PartitionLog.mayHaveForgotten`.
     if (entry === undefined) return this.#checkTransaction(batch) ?? ACCEPTED;
     const { producerId, producerEpoch } = batch;
     if (producerEpoch < entry.epoch) {
@@ -202,6 +224,7 @@ export class ProducerState {
 
   /** Removes the batches and markers at or above `offset` after a failed write. */
   rollback(offset: number): void {
+    this.#endOffset = Math.min(this.#endOffset, offset);
     const reverted = this.#transactions.revert(offset);
     for (const entry of reverted) {
       if (entry.currentTxnFirstOffset >= 0) this.#idle.delete(entry.producerId);
@@ -236,7 +259,7 @@ export class ProducerState {
    * The epochs and sequences of up to `maxProducers` producers at `offset`, derived from their remembered batches. Prefers producers without a
    * batch from `offset` on, then recently active ones. Open transactions are left out: replaying their remaining batches opens them again.
    */
-  sequencesAt(offset: number, maxProducers: number): ProducerEntry[] {
+  sequencesAt(offset: number, maxProducers: number, endOffset: number): ProducerSnapshot {
     const continued: ProducerEntry[] = [];
     const ended: ProducerEntry[] = [];
     for (const entry of this.entries()) {
@@ -248,12 +271,17 @@ export class ProducerState {
       const found = { ...entry, epoch, batches, currentTxnFirstOffset: -1, transactionEpoch: epoch };
       (hasEnded ? ended : continued).push(found);
     }
-    return [...continued, ...ended].slice(-maxProducers);
+    const all = [...continued, ...ended];
+    const forgotten = ForgottenProducers.from(this.forgottenAt(endOffset).ranges);
+    for (const { producerId } of all.slice(0, -maxProducers)) forgotten.add(producerId);
+    return { entries: all.slice(-maxProducers), forgotten: forgotten.ranges };
   }
 
-  /** Replaces all entries by those of a snapshot. */
-  restore(entries: Iterable<ProducerEntry>): void {
+  /** Replaces all entries by those of a snapshot at `offset`. */
+  restore({ entries, forgotten }: ProducerSnapshot, offset: number): void {
     this.clear();
+    this.#forgotten = ForgottenProducers.from(forgotten);
+    this.#endOffset = offset;
     for (const entry of entries) {
       entry.contiguous = contiguousOf(entry.batches, entry.epoch);
       if (entry.currentTxnFirstOffset >= 0) this.#transactions.restore(entry);
@@ -271,13 +299,15 @@ export class ProducerState {
     for (const entry of this.#idle.values()) {
       if (entry.producerId === SCHEDULED_PRODUCER_ID) continue;
       entry.silentSinceMs ??= nowMs;
-      if (nowMs - entry.silentSinceMs >= expirationMs) this.#idle.delete(entry.producerId);
+      if (nowMs - entry.silentSinceMs >= expirationMs) this.#forget(entry.producerId);
     }
   }
 
   clear(): void {
     this.#idle.clear();
     this.#transactions.clear();
+    this.#forgotten = new ForgottenProducers();
+    this.#endOffset = 0;
   }
 
   #touch(producerId: number): ProducerEntry {
@@ -303,7 +333,12 @@ export class ProducerState {
   #evict(): void {
     while (this.#idle.size > this.#maxProducers) {
       const [oldest, second] = this.#idle.keys();
-      this.#idle.delete(oldest === SCHEDULED_PRODUCER_ID ? second! : oldest!);
+      this.#forget(oldest === SCHEDULED_PRODUCER_ID ? second! : oldest!);
     }
+  }
+
+  #forget(producerId: number): void {
+    this.#idle.delete(producerId);
+    this.#forgotten.add(producerId);
   }
 }

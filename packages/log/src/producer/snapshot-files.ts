@@ -3,8 +3,7 @@
 
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
-import { decodeProducerSnapshot } from './producer-snapshot.ts';
-import type { ProducerEntry } from './producer-sequences.ts';
+import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
 import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 
 const MAX_SNAPSHOT_BYTES = 256 * 1024 * 1024;
@@ -35,13 +34,13 @@ export async function newestSnapshot(
   disk: Disk,
   directory: string,
   offset: number,
-): Promise<{ readonly offset: number; readonly entries: ProducerEntry[] } | undefined> {
+): Promise<(ProducerSnapshot & { readonly offset: number }) | undefined> {
   for (const candidate of (await listSnapshots(disk, directory)).reverse()) {
     if (candidate > offset) continue;
     const path = `${directory}/${segmentFileName(candidate, 'snapshot')}`;
     const bytes = await readWholeFile(disk, path, MAX_SNAPSHOT_BYTES);
-    const entries = bytes === undefined ? undefined : decodeProducerSnapshot(bytes);
-    if (entries !== undefined) return { offset: candidate, entries };
+    const snapshot = bytes === undefined ? undefined : readProducerSnapshot(bytes);
+    if (snapshot !== undefined) return { ...snapshot, offset: candidate };
   }
   return undefined;
 }

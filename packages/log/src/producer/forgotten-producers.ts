@@ -1,0 +1,59 @@
+// The IDs of producers that may have written to a partition although its producer state does not contain them. Contract: `has` is true for every
+// such producer. It can also be true for others, because the IDs are kept as a limited number of ranges.
+
+/** Both IDs are included. */
+export type IdRange = readonly [first: number, last: number];
+
+/** Brokers hand out IDs in ascending order from their own blocks, so a few ranges separate old producers from new ones. */
+export const MAX_ID_RANGES = 64;
+
+export class ForgottenProducers {
+  /** Ascending, and neither overlapping nor adjacent. */
+  #ranges: IdRange[] = [];
+  /** Batches are missing whose producers are not known. Any producer may then be forgotten. */
+  isUnbounded = false;
+
+  /** Without `ranges`, nothing is known. */
+  static from(ranges: readonly IdRange[] | undefined): ForgottenProducers {
+    const forgotten = new ForgottenProducers();
+    forgotten.isUnbounded = ranges === undefined;
+    for (const [first, last] of ranges ?? []) forgotten.add(first, last);
+    return forgotten;
+  }
+
+  /** Undefined while any producer may be forgotten. */
+  get ranges(): readonly IdRange[] | undefined {
+    return this.isUnbounded ? undefined : this.#ranges;
+  }
+
+  has(producerId: number): boolean {
+    return (
+      this.isUnbounded || this.#ranges.some(([first, last]) => first <= producerId && producerId <= last)
+    );
+  }
+
+  add(first: number, last = first): void {
+    const before = this.#ranges.filter((range) => range[1] < first - 1);
+    const after = this.#ranges.filter((range) => range[0] > last + 1);
+    const touched = this.#ranges.slice(before.length, this.#ranges.length - after.length);
+    const joined: IdRange = [
+      Math.min(first, touched[0]?.[0] ?? first),
+      Math.max(last, touched.at(-1)?.[1] ?? last),
+    ];
+    this.#ranges = [...before, joined, ...after];
+    if (this.#ranges.length > MAX_ID_RANGES) this.#closeSmallestGap();
+  }
+
+  /** The missing batches are older than the allocation of `nextProducerId`. */
+  bound(nextProducerId: number): void {
+    if (this.isUnbounded && nextProducerId > 0) this.add(0, nextProducerId - 1);
+    this.isUnbounded = false;
+  }
+
+  #closeSmallestGap(): void {
+    const ranges = this.#ranges;
+    const gaps = ranges.slice(1).map(([first], at) => first - ranges[at]![1]);
+    const at = gaps.indexOf(Math.min(...gaps));
+    ranges.splice(at, 2, [ranges[at]![0], ranges[at + 1]![1]]);
+  }
+}
