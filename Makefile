@@ -1,19 +1,21 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
+# The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
+TSC := node node_modules/typescript-native/bin/tsc
 
 node_modules/.package-lock.json: package-lock.json .npmrc
 	npm ci
 	@touch $@
 
 build: node_modules/.package-lock.json
-	$(BIN)/tsc -b
+	$(TSC) -b --stopBuildOnErrors
 	@chmod +x packages/cli/dist/main.js
 
 generate: node_modules/.package-lock.json
 	node packages/tooling/sync-layers.js
 	node packages/rpc/generate.js
-	$(BIN)/tsc -b packages/core
+	$(TSC) -b --stopBuildOnErrors packages/core
 	node packages/core/generate-config-docs.js
 
 # Run two checks in parallel, because each uses a single thread. The typed lint takes half of the total time.
@@ -27,14 +29,14 @@ check-build:
 	node packages/tooling/sync-layers.js --check
 	$(BIN)/buf lint proto
 	node packages/rpc/generate.js --check
-	$(BIN)/tsc -b
+	$(TSC) -b --stopBuildOnErrors
 	node packages/core/generate-config-docs.js --check
 
 check-lint: check-build
 	$(BIN)/eslint -c packages/tooling/eslint.config.js --max-warnings 0 .
 
 check-types: check-build
-	$(BIN)/tsc -p packages/tooling/tsconfig.test.json
+	$(TSC) -p packages/tooling/tsconfig.test.json
 
 # The slow checks run in parallel with the tests.
 test: node_modules/.package-lock.json

@@ -15,7 +15,7 @@ WORKDIR /app
 COPY --from=manifests /app ./
 RUN --mount=type=cache,target=/root/.npm npm ci
 COPY . .
-RUN node_modules/.bin/tsc -b packages/cli \
+RUN node node_modules/typescript-native/bin/tsc -b packages/cli \
  && rm -rf packages/tooling packages/bench packages/simulation node_modules \
  && find packages -type f ! -path '*/dist/*.js' ! -path '*/dist/*.js.map' ! -name package.json -delete \
  && find packages -type d -empty -delete \
