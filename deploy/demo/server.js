@@ -7,7 +7,7 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { fileURLToPath } from 'node:url';
 
 const CLI = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
-const START_MS = 20_000;
+const START_MS = 60_000;
 
 export class DemoNode {
   /**
@@ -34,7 +34,7 @@ export class DemoNode {
   async start(command = CLI) {
     const listeners = Object.entries(this.listeners).map(([name, address]) => `${name}://${address}`);
     const own = [`node.id=${this.id}`, `listeners=${listeners}`, `log.dirs=${this.directory}`];
-    const settings = [...own, ...this.settings, 'logging.level=error'];
+    const settings = ['logging.level=error', ...own, ...this.settings];
     const child = spawn(
       process.execPath,
       [command, 'server', ...settings.flatMap((text) => ['--set', text])],

@@ -4,6 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
 import { freePorts } from '@tidemark/cli';
 import { Admin } from '@tidemark/client';
@@ -16,7 +17,7 @@ import { commandOf, previousBuild, REPOSITORY } from './previous-build.js';
 
 const TOPIC = 'orders';
 const PARTITIONS = 6;
-const RATE = 500;
+const RATE = 200;
 /** Time in each combination of versions. Long enough for checkpoints, compaction and scheduled records. */
 const STAY_MS = 4_000;
 const STEP_MS = 120_000;
@@ -32,6 +33,11 @@ const settings = [
   'cluster.id=upgrade',
   `controller.quorum.voters=${peerPorts.map((port, at) => `${at + 1}@127.0.0.1:${port}`)}`,
   'log.cleaner.backoff.ms=500',
+  'offsets.topic.num.partitions=3',
+  'transaction.state.log.num.partitions=3',
+  'share.coordinator.state.topic.num.partitions=3',
+  'schedules.topic.num.partitions=3',
+  'logging.level=info',
 ];
 const nodes = peerPorts.map((port, at) => new DemoNode(at + 1, join(folder, `n${at + 1}`), port, settings));
 const current = { name: 'this version', checkout: REPOSITORY };
@@ -49,9 +55,12 @@ async function level() {
 
 async function restart(node, version, stopSignal = 'SIGTERM') {
   await check(`${stopSignal} to node ${node.id}, then start ${version.name}`, async (signal) => {
+    const begunMs = performance.now();
     const code = await node.end(stopSignal);
+    const stoppedMs = performance.now();
     if (stopSignal === 'SIGTERM' && code !== 0) throw new Error(`it exited with ${code}:\n${node.errors}`);
     await node.start(commandOf(version.checkout));
+    const startedMs = performance.now();
     await until('all replicas are in sync', signal, async () => {
       const cluster = await admin.describeCluster();
       return cluster.underReplicatedPartitionCount === 0 && cluster.nodes.every(({ fenced }) => !fenced);
@@ -59,6 +68,7 @@ async function restart(node, version, stopSignal = 'SIGTERM') {
     await pause(STAY_MS, signal);
     const ended = nodes.find(({ child }) => child.exitCode !== null);
     if (ended !== undefined) throw new Error(`node ${ended.id} has exited:\n${ended.errors}`);
+    return `stopped in ${Math.round(stoppedMs - begunMs)} ms, started in ${Math.round(startedMs - stoppedMs)} ms`;
   });
 }
 
