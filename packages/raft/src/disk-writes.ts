@@ -1,7 +1,7 @@
 // Tracks which log changes were handed to the driver and which of them are on disk. An entry that is truncated while it is being written
 // does not count as persisted, even if the same offsets are appended again.
 
-import type { Offset } from '@tidemark/core';
+import { invariant, type Offset } from '@tidemark/core';
 import type { RaftLog } from './raft-log.ts';
 import type { InstallSnapshot, Ready } from './ready.ts';
 
@@ -37,8 +37,10 @@ export class DiskWrites {
 
   /** Returns the next log changes to write, with entries below `upTo`. */
   next(upTo: Offset): Pick<Ready, 'install' | 'truncateTo' | 'entries' | 'position'> {
-    const found = this.#log.slice(this.#handed, upTo, Infinity);
-    const entries = found === 'onDisk' ? [] : found;
+    const entries = this.#log.slice(this.#handed, upTo, Infinity);
+    invariant(entries !== 'onDisk', 'entries stay in memory until they are written', {
+      handed: this.#handed,
+    });
     const endOffset = entries.at(-1)?.endOffset ?? this.#handed;
     const position = { endOffset, term: this.#log.termAt(endOffset) ?? this.#log.end.term };
     const next = { install: this.#install, truncateTo: this.#truncateTo, entries, position };

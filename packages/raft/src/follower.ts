@@ -3,7 +3,7 @@
 
 import { invariant, type Offset } from '@tidemark/core';
 import type { DiskWrites } from './disk-writes.ts';
-import type { Entry } from './entry.ts';
+import type { Entry, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, SnapshotRequest } from './message.ts';
 import { isSameReplica, type ReplicaKey } from './replica.ts';
 import type { ReplicaState } from './replica-state.ts';
@@ -24,8 +24,9 @@ export class Follower {
     this.#follow(message.from, nowMs);
     const { previous, entries, commitOffset } = message;
     const { log, outbox } = this.#state;
-    // Every leader's log contains the committed entries, so no comparison is needed.
+    // Every leader's log contains the committed entries, so they match even if they are only in a snapshot here.
     const isCommitted = previous.endOffset < log.commitOffset;
+    if (isCommitted) for (const position of [previous, ...entries]) this.#checkCommitted(position);
     if (!isCommitted && log.termAt(previous.endOffset) !== previous.term) {
       const conflict = log.endOfTerm(previous.term);
       outbox.messages.push(this.#answer(message, undefined, { previous, conflict }));
@@ -44,6 +45,16 @@ export class Follower {
     if (entries.length === 0) {
       outbox.messages.push(this.#answer(message, log.stableOffset));
     }
+  }
+
+  /** Fails only if voters have lost or forgotten what they acknowledged, for example after a restore from copies of different age. */
+  #checkCommitted({ endOffset, term }: LogPosition): void {
+    const { log } = this.#state;
+    if (endOffset > log.commitOffset) return;
+    invariant((log.termAt(endOffset) ?? term) === term, 'the leader has every committed entry', {
+      endOffset,
+      term,
+    });
   }
 
   #answer(

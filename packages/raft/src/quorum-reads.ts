@@ -2,7 +2,7 @@
 // answers. This proves that no other replica led when the read arrived, so the leader's commit offset covers everything committed by then.
 // One round is in flight at a time. Reads that arrive meanwhile share the next one.
 
-import { failure, type Failure, type Offset } from '@tidemark/core';
+import { failure, invariant, type Failure, type Offset } from '@tidemark/core';
 import type { Outbox } from './ready.ts';
 
 export class QuorumReads {
@@ -38,7 +38,9 @@ export class QuorumReads {
     if (!this.isWaitingToBegin) return;
     this.#underWay = this.#waiting;
     this.#waiting = [];
-    this.#round = next();
+    const round = next();
+    invariant(round > this.#round, 'reads wait for a round that starts after them', { round });
+    this.#round = round;
   }
 
   /** A majority has answered `round`. Returns the number of reads that this confirms. */

@@ -114,6 +114,9 @@ export class RaftLog {
     while ((this.#cache.last?.baseOffset ?? -1) >= offset) {
       this.#uncommittedBytes -= this.#cache.pop()!.payload.length;
     }
+    invariant((this.#cache.last?.endOffset ?? offset) === offset, 'a log is truncated between entries', {
+      offset,
+    });
     while (this.#termStarts.length > 0 && this.#termStarts.at(-1)!.startOffset >= offset) {
       this.#termStarts.pop();
     }
@@ -124,6 +127,10 @@ export class RaftLog {
 
   /** Replaces the whole log by a snapshot. */
   restart(snapshot: LogPosition): void {
+    invariant(snapshot.endOffset > this.#commitOffset, 'a snapshot does not undo committed entries', {
+      snapshot: snapshot.endOffset,
+      commit: this.#commitOffset,
+    });
     this.#logStartOffset = snapshot.endOffset;
     this.#floor = snapshot;
     this.#termStarts.length = 0;
@@ -153,6 +160,7 @@ export class RaftLog {
   /** The log below `offset` is on disk. Returns whether the stable offset advanced. */
   stableTo(offset: Offset): boolean {
     if (offset <= this.#stableOffset) return false;
+    invariant(offset <= this.#end.endOffset, 'only what is in the log is on disk', { offset });
     this.#stableOffset = offset;
     return true;
   }
@@ -199,6 +207,9 @@ export class RaftLog {
     invariant(entry.baseOffset === this.#end.endOffset, 'a log has no gaps', {
       base: entry.baseOffset,
       end: this.#end.endOffset,
+    });
+    invariant(entry.endOffset > entry.baseOffset, 'an entry covers at least one offset', {
+      base: entry.baseOffset,
     });
     const last = this.#termStarts.at(-1);
     if (last === undefined || last.term < entry.term) {

@@ -1,7 +1,7 @@
 // The state of a replica in any role: term, vote, role, leader, log, voters and timers. Elections, follower, leadership and leader search
 // share one instance.
 
-import { type Offset, type Term } from '@tidemark/core';
+import { invariant, type Offset, type Term } from '@tidemark/core';
 import type { Entry } from './entry.ts';
 import type { Role } from './observer.ts';
 import type { RaftOptions } from './options.ts';
@@ -148,6 +148,7 @@ export class ReplicaState {
 
   /** `term` is the current term or a newer one. */
   becomeFollower(term: Term, leader: ReplicaKey | undefined, nowMs: number): void {
+    invariant(term >= this.#term, 'the term never decreases', { term, current: this.#term });
     if (term > this.#term) {
       this.#term = term;
       this.vote = undefined;
@@ -159,6 +160,9 @@ export class ReplicaState {
 
   /** Starts the next term with a vote for itself. */
   becomeCandidate(): void {
+    invariant(this.isElectable && !this.isLeading, 'only a voter that does not lead campaigns', {
+      role: this.#role,
+    });
     this.#term = (this.#term + 1) as Term;
     this.vote = this.self;
     this.changeRole('candidate', undefined);
@@ -167,6 +171,12 @@ export class ReplicaState {
 
   /** A message from the leader of this term arrived. */
   follow(leader: ReplicaKey, nowMs: number): void {
+    const { heardLeader } = this;
+    invariant(
+      heardLeader?.term !== this.#term || isSameReplica(heardLeader.leader, leader),
+      'a term has one leader',
+      { term: this.#term, leader: leader.nodeId },
+    );
     this.#leaderContactMs = nowMs;
     this.heardLeader = { leader, term: this.#term, atMs: nowMs };
     this.#isLeaderGone = false;
@@ -178,6 +188,7 @@ export class ReplicaState {
   append(entries: readonly Entry[]): boolean {
     let hasVoters = false;
     for (const entry of entries) {
+      invariant(entry.term <= this.#term, 'no entry is newer than the current term', { term: entry.term });
       this.log.append(entry);
       hasVoters = this.voters.appended(entry) || hasVoters;
     }

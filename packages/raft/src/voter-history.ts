@@ -43,6 +43,7 @@ export class VoterHistory {
     if (kind !== 'voters') return false;
     const decoded = decodeVoters(payload);
     invariant(decoded.ok, 'the voters in the log can be read', { endOffset });
+    invariant(endOffset > this.endOffset, 'voter sets are in log order', { endOffset });
     this.#sets.push({ voters: decoded.voters, endOffset });
     return true;
   }
