@@ -17,5 +17,5 @@ export {
   type SnapshotRead,
 } from './ready.ts';
 export * from './replica.ts';
-export { type VoterChange } from './voter-change.ts';
+export { type VoterChange, type VoterUpdate } from './voter-change.ts';
 export { decodeVoters, encodeVoters, endpointCodec, replicaCodec, votersCodec } from './voters-codec.ts';

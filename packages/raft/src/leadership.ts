@@ -1,7 +1,7 @@
 // The leader's duties: replicate the log, advance the commit offset, confirm that it still leads, change voters and transfer leadership.
 // There is one instance per term as leader.
 
-import { failure, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
+import { failure, invariant, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';
 import type { AppendResponse, JoinRequest, RaftMessage, SnapshotId, SnapshotResponse } from './message.ts';
 import type { RaftLimits, RaftTiming } from './options.ts';
@@ -14,6 +14,7 @@ import {
   isSameReplica,
   majorityOf,
   replicaName,
+  VACANT_DIRECTORY,
   type ReplicaKey,
   type VoterSet,
 } from './replica.ts';
@@ -114,6 +115,7 @@ export class Leadership {
 
   /** Starts to replicate to new voters. Removed voters become observers. */
   votersChanged(nowMs: number): void {
+    this.#forgetObservers(nowMs);
     for (const voter of this.#context.voters) {
       if (!isSameReplica(voter, this.#context.self)) this.#ensure(voter, nowMs);
     }
@@ -188,6 +190,14 @@ export class Leadership {
     if (progress?.state !== 'replicating') return false;
     if (nowMs - progress.lastContactMs > this.#context.timing.electionTimeoutMs) return false;
     return progress.matchOffset >= this.#context.log.commitOffset;
+  }
+
+  /** Whether the replica is this one or has responded within the check-quorum time. A new leader gives every voter that time. */
+  isResponding(replica: ReplicaKey, nowMs: number): boolean {
+    const { self, timing } = this.#context;
+    if (isSameReplica(replica, self)) return true;
+    const progress = this.#progress.get(replicaName(replica));
+    return progress !== undefined && nowMs - progress.lastContactMs < timing.checkQuorumMs;
   }
 
   readIndex(id: number): void {
@@ -329,7 +339,8 @@ export class Leadership {
     const known = this.#progress.get(name);
     if (known !== undefined) return known;
     const { nodeId, directoryId } = key;
-    const progress = new Progress({ nodeId, directoryId }, nextOffset, nowMs);
+    const lastContactMs = directoryId === VACANT_DIRECTORY ? -Infinity : nowMs;
+    const progress = new Progress({ nodeId, directoryId }, nextOffset, lastContactMs);
     this.#progress.set(name, progress);
     this.#voterProgress = undefined;
     return progress;
@@ -439,6 +450,11 @@ export class Leadership {
   #sendAppend({ key: to }: Progress, previous: LogPosition, entries: readonly Entry[]): void {
     const { self: from, term, log, outbox } = this.#context;
     const { commitOffset } = log;
+    invariant(
+      (entries[0]?.baseOffset ?? previous.endOffset) === previous.endOffset && previous.term <= term,
+      'entries follow the previous position',
+      { previous: previous.endOffset },
+    );
     outbox.messages.push({
       type: 'append',
       from,
@@ -525,12 +541,8 @@ export class Leadership {
   }
 
   #hasMajority(nowMs: number): boolean {
-    const { self, voters, timing } = this.#context;
-    const alive = voters.filter((voter) => {
-      if (isSameReplica(voter, self)) return true;
-      const progress = this.#progress.get(replicaName(voter));
-      return progress !== undefined && nowMs - progress.lastContactMs < timing.checkQuorumMs;
-    });
+    const { voters } = this.#context;
+    const alive = voters.filter((voter) => this.isResponding(voter, nowMs));
     return alive.length >= majorityOf(voters.length);
   }
 

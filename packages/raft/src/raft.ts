@@ -16,9 +16,9 @@ import type { AppendRequest, JoinRequest, RaftMessage, SnapshotRequest } from '.
 import type { Role } from './observer.ts';
 import type { RaftOptions } from './options.ts';
 import type { Ready } from './ready.ts';
-import type { ReplicaKey, VoterSet } from './replica.ts';
+import { isSameReplica, type ReplicaKey, type VoterSet } from './replica.ts';
 import { ReplicaState, type HeardLeader } from './replica-state.ts';
-import { changedVoters, type VoterChange } from './voter-change.ts';
+import { changedVoters, majoritiesOverlap, type VoterChange, type VoterUpdate } from './voter-change.ts';
 import { encodeVoters } from './voters-codec.ts';
 
 export interface Proposed {
@@ -168,16 +168,27 @@ export class Raft {
     return this.#append(leadership, 'data', payload, count, nowMs);
   }
 
-  /** Adds or removes one voter. A new voter must already follow closely. The failure gives the reason; some are retriable. */
-  proposeVoters(change: VoterChange, nowMs: number): Proposed | Failure {
+  /** Adds, removes or updates one voter. A new voter must already follow closely. The failure gives the reason; some are retriable. */
+  proposeVoters(change: VoterChange | VoterUpdate, nowMs: number): Proposed | Failure {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#notLeader();
     const { voters } = this.#state;
     const refusal = leadership.refusal(0) ?? leadership.voterChangeRefusal(voters.endOffset);
     if (refusal !== undefined) return refusal;
-    const next = changedVoters(voters.current, change, (replica) => leadership.isCaughtUp(replica, nowMs));
+    const next = changedVoters(voters.current, change, {
+      isCaughtUp: (replica) => leadership.isCaughtUp(replica, nowMs),
+      isResponding: (replica) => leadership.isResponding(replica, nowMs),
+    });
     if (!('length' in next)) return next;
+    invariant(majoritiesOverlap(voters.current, next), 'majorities of consecutive voter sets overlap');
     return this.#append(leadership, 'voters', encodeVoters(next), 1, nowMs);
+  }
+
+  /** Whether this replica leads, and a voter with the node id of `replica` responds from another directory. */
+  isDuplicate(replica: ReplicaKey, nowMs: number): boolean {
+    const voter = this.voters.find(({ nodeId }) => nodeId === replica.nodeId);
+    if (voter === undefined || isSameReplica(voter, replica)) return false;
+    return this.#leadership?.isResponding(voter, nowMs) === true;
   }
 
   /** Requests a linearizable read. The result appears under `id` in `confirmedReads` or `failedReads`. */
@@ -210,11 +221,13 @@ export class Raft {
 
   /** The log on disk now starts at `offset`. Everything below must be in a snapshot on this disk. */
   logRemovedBefore(offset: Offset): void {
+    invariant(offset <= this.commitOffset, 'only committed entries are removed', { offset });
     this.#state.log.removedBefore(offset);
   }
 
   /** A snapshot on this disk covers everything below `offset`, so older voter sets are no longer needed. */
   snapshotTaken(offset: Offset): void {
+    invariant(offset <= this.commitOffset, 'a snapshot covers only committed entries', { offset });
     this.#state.voters.forgetBefore(offset);
   }
 
@@ -359,6 +372,10 @@ export class Raft {
 
   #becomeLeader(nowMs: number): void {
     const { self, log, heardLeader } = this.#state;
+    const { role, vote } = this.#state;
+    invariant(role === 'candidate' && isSameReplica(vote, self), 'a leader was a candidate of its term', {
+      role,
+    });
     const before = log.endOffset;
     // If the previous leader committed anything in its term, the last entry here is of that term.
     this.#predecessor = heardLeader?.term === log.end.term ? heardLeader : undefined;
@@ -433,6 +450,13 @@ export class Raft {
     const upTo = Math.min(log.commitOffset, log.stableOffset) as Offset;
     const found = log.slice(this.#deliveredOffset, upTo, Infinity);
     if (found === 'onDisk' || found.length === 0) return [];
+    invariant(
+      found[0]!.baseOffset === this.#deliveredOffset,
+      'committed entries are delivered without a gap',
+      {
+        delivered: this.#deliveredOffset,
+      },
+    );
     this.#deliveredOffset = found.at(-1)!.endOffset;
     log.forget(this.#deliveredOffset, options.limits.maxCachedBytes);
     return found;

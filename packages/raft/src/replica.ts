@@ -24,6 +24,16 @@ export type VoterSet = readonly Voter[];
 
 export const MAX_VOTERS = 9;
 
+/**
+ * The directory id of a voter whose disk is being replaced: the zero UUID. No replica has it, so this voter counts towards the size of the
+ * quorum but never votes or acknowledges. See voter-change.ts.
+ */
+export const VACANT_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
+
+export function isSameEndpoint(a: PeerEndpoint, b: PeerEndpoint | undefined): boolean {
+  return a.host === b?.host && a.port === b.port;
+}
+
 export function isSameReplica(a: ReplicaKey | undefined, b: ReplicaKey | undefined): boolean {
   return a !== undefined && b !== undefined && a.nodeId === b.nodeId && a.directoryId === b.directoryId;
 }

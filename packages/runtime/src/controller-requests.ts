@@ -4,7 +4,7 @@
 
 import { decodeResponse, type ControllerCommand, type ResponseTo } from '@tidemark/controller';
 import type { Clock, Failure, NodeId, Offset, Prng } from '@tidemark/core';
-import type { VoterChange } from '@tidemark/raft';
+import type { Voter, VoterChange } from '@tidemark/raft';
 import type { ActiveController } from './active-controller.ts';
 import type { AppliedBarriers } from './applied-barriers.ts';
 import {
@@ -24,7 +24,7 @@ import {
 import type { QuorumChanges } from './quorum-changes.ts';
 import type { RaftQuorum } from './quorum/raft-quorum.ts';
 import { TopicCreation, type TopicCreationNode } from './topic-creation.ts';
-import { encodeVoterChange } from './voter-change-codec.ts';
+import { encodeVoter, encodeVoterChange } from './voter-change-codec.ts';
 
 export interface ControllerRequestsOptions {
   /** The node that sends the requests. */
@@ -99,6 +99,16 @@ export class ControllerRequests {
       here: (leftMs) => this.#options.changes.changeVoters(change, leftMs),
       kind: requestKinds.changeVoters,
       body: () => encodeVoterChange(change),
+      read: () => ({ ok: true }),
+    });
+  }
+
+  /** A leader of an earlier version responds with UNSUPPORTED_VERSION. */
+  updateVoter(voter: Voter): Promise<{ readonly ok: true } | Failure> {
+    return this.#options.leader.call<{ readonly ok: true }>(READ_ATTEMPT_MS, {
+      here: (leftMs) => this.#options.changes.changeVoters({ type: 'update', voter }, leftMs),
+      kind: requestKinds.updateVoter,
+      body: () => encodeVoter(voter),
       read: () => ({ ok: true }),
     });
   }

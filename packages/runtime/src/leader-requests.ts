@@ -23,9 +23,9 @@ import {
   text,
   TidemarkError,
 } from '@tidemark/core';
-import type { VoterChange } from '@tidemark/raft';
+import type { VoterChange, VoterUpdate } from '@tidemark/raft';
 import type { PeerRequests } from './peer-requests.ts';
-import { decodeVoterChange } from './voter-change-codec.ts';
+import { decodeVoter, decodeVoterChange } from './voter-change-codec.ts';
 
 /** Never reuse a number for another kind. */
 export const requestKinds = {
@@ -45,6 +45,7 @@ export const requestKinds = {
   schedules: 14,
   scheduledRecords: 15,
   supportedLevel: 30,
+  updateVoter: 40,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);
@@ -137,7 +138,7 @@ export interface LeaderWork {
   readonly term: Term | undefined;
   submit<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure>;
   readIndex(): Promise<{ readonly ok: true; readonly offset: Offset } | Failure>;
-  changeVoters(change: VoterChange, timeoutMs: number): Promise<Done>;
+  changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<Done>;
   transfer(to: NodeId | undefined, timeoutMs: number): Promise<Done>;
 }
 
@@ -164,6 +165,14 @@ export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader
     const decoded = decodeVoterChange(body);
     if (!decoded.ok) throw TidemarkError.from(decoded);
     orThrow(await leader.changeVoters(decoded.change, deadlineMs - clock.monotonicMs()));
+    return new Uint8Array(0);
+  });
+  requests.serve(requestKinds.updateVoter, async (from, body, { deadlineMs }) => {
+    const voter = readable('voter update', () => decodeVoter(body));
+    if (voter.nodeId !== from) {
+      throw new TidemarkError('INVALID_REQUEST', `Node ${from} cannot update voter ${voter.nodeId}.`);
+    }
+    orThrow(await leader.changeVoters({ type: 'update', voter }, deadlineMs - clock.monotonicMs()));
     return new Uint8Array(0);
   });
   requests.serve(requestKinds.transfer, async (_from, body, { deadlineMs }) => {

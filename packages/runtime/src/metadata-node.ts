@@ -13,7 +13,15 @@ import {
   type Term,
   TidemarkError,
 } from '@tidemark/core';
-import type { Entry, InstallSnapshot, PeerEndpoint, ReplicaKey, VoterChange, VoterSet } from '@tidemark/raft';
+import {
+  isSameReplica,
+  type Entry,
+  type InstallSnapshot,
+  type PeerEndpoint,
+  type ReplicaKey,
+  type VoterChange,
+  type VoterSet,
+} from '@tidemark/raft';
 import { ActiveController } from './active-controller.ts';
 import { AppliedBarriers } from './applied-barriers.ts';
 import { ControllerDuties } from './controller-duties.ts';
@@ -35,6 +43,7 @@ import type { OpenedReplica } from './quorum/open-replica.ts';
 import { checkCluster, openParts, type NodeParts } from './quorum/open-parts.ts';
 import { RaftQuorum } from './quorum/raft-quorum.ts';
 import { SnapshotSender } from './quorum/snapshot-sender.ts';
+import { VoterUpdater } from './quorum/voter-updater.ts';
 import { QuorumChanges } from './quorum-changes.ts';
 import { Reachability } from './reachability.ts';
 
@@ -58,6 +67,8 @@ export class MetadataNode {
   readonly #leader: LeaderCaller;
   readonly #changes: QuorumChanges;
   readonly #toController: ControllerRequests;
+  /** Undefined on a node without the controller role, which must not vote. */
+  readonly #updater: VoterUpdater | undefined;
   readonly #room: MetadataRoom;
   #isClosing = false;
   #answerForwarded: ForwardedHandler | undefined;
@@ -90,11 +101,13 @@ export class MetadataNode {
           this.reachability.leaderChanged();
           if (!this.#quorum.isLeader) this.#snapshots.stop().catch(onFatal);
         },
+        votersChanged: () => this.#votersChanged(),
       },
-      onPeer: (node, endpoint) => this.#directory.heard(node, endpoint),
+      onPeer: (replica, endpoint) => this.#directory.heard(replica, endpoint),
       onFatal: (cause) => {
         this.#hasFailed = true;
         this.reachability.end();
+        this.#updater?.close();
         this.#leader.close();
         this.#changes.close();
         this.#barriers.close();
@@ -169,7 +182,8 @@ export class MetadataNode {
       everyMs: options.snapshotEveryMs,
       onFatal,
     });
-    this.#directory.follow(() => ({ voters: this.#quorum.voters, image: this.image }));
+    this.#updater = options.isController ? this.#updaterOf(onFatal) : undefined;
+    this.#followAddresses();
   }
 
   /**
@@ -230,6 +244,17 @@ export class MetadataNode {
       appliedOffset: this.appliedOffset,
       snapshotOffset: this.#state.savedPosition.endOffset,
     };
+  }
+
+  /**
+   * Defined while this controller waits for its vote: the voter with its node id has another directory, in the voters in effect or in the
+   * committed ones. The value is the reason why the vote has not moved yet.
+   */
+  get missingVote(): Failure | undefined {
+    const isMissingIn = (voters: VoterSet): boolean =>
+      voters.some((voter) => voter.nodeId === this.self.nodeId && !isSameReplica(voter, this.self));
+    const committed = this.#quorum.votersAsOf(this.appliedOffset);
+    return isMissingIn(committed) || isMissingIn(this.#quorum.voters) ? this.#updater?.lastError : undefined;
   }
 
   /** A channel for another protocol between the nodes, over the same network. */
@@ -323,6 +348,7 @@ export class MetadataNode {
    */
   async close(): Promise<void> {
     this.#formation.close();
+    this.#updater?.close();
     this.#duties.deactivate();
     this.#brokerProbe.end();
     this.reachability.end();
@@ -364,6 +390,34 @@ export class MetadataNode {
       readIndex: () => this.#quorum.readIndex(),
       changeVoters: (change, timeoutMs) => this.#changes.changeVoters(change, timeoutMs),
       transfer: (to, timeoutMs) => this.#changes.transfer(to, timeoutMs),
+    });
+  }
+
+  #followAddresses(): void {
+    this.#directory.ignoreDuplicates((replica) => this.#quorum.isDuplicate(replica));
+    this.#state.onImage(() => this.#updateAddresses());
+    this.#updateAddresses();
+  }
+
+  #votersChanged(): void {
+    this.#updateAddresses();
+    this.#updater?.check();
+  }
+
+  #updateAddresses(): void {
+    this.#directory.update({ voters: this.#quorum.voters, image: this.image });
+  }
+
+  #updaterOf(onFatal: (cause: unknown) => void): VoterUpdater {
+    const { endpoint, clock, timing } = this.#options;
+    const self = { ...this.self, endpoint };
+    return new VoterUpdater({
+      self,
+      voters: () => this.#quorum.voters,
+      send: () => this.#toController.updateVoter(self),
+      clock,
+      backoffMs: timing.heartbeatIntervalMs,
+      onFatal,
     });
   }
 

@@ -1,9 +1,9 @@
-// Looks up the addresses of peers. The configuration has priority because an operator can correct it, then the address that the node
-// announced itself, then the registration of the voter or broker.
+// Looks up the addresses of peers. The configuration has priority because an operator can correct it. For other nodes the latest news
+// counts: an address that the node announced, or a change of its voter or its broker registration in the metadata.
 
-import type { MetadataImage } from '@tidemark/controller';
+import type { BrokerImage, MetadataImage } from '@tidemark/controller';
 import type { NodeId } from '@tidemark/core';
-import type { PeerEndpoint, VoterSet } from '@tidemark/raft';
+import { isSameEndpoint, type PeerEndpoint, type ReplicaKey, type VoterSet } from '@tidemark/raft';
 
 /** A voter from the configuration. */
 export interface VoterAddress {
@@ -17,36 +17,65 @@ export interface KnownPeers {
   readonly image: MetadataImage;
 }
 
-/** Limit of announced addresses. The oldest one is dropped first. */
-const MAX_HEARD = 10_000;
+/** Limit of addresses. The oldest one is dropped first. */
+const MAX_ADDRESSES = 10_000;
 const PEER_LISTENER = 'PEER';
 
 export class PeerDirectory {
   readonly #configured: ReadonlyMap<NodeId, PeerEndpoint>;
-  readonly #heard = new Map<NodeId, PeerEndpoint>();
-  #known: (() => KnownPeers) | undefined;
+  readonly #latest = new Map<NodeId, PeerEndpoint>();
+  #known: KnownPeers | undefined;
+  #isDuplicate: (replica: ReplicaKey) => boolean = () => false;
 
   constructor(configured: readonly VoterAddress[]) {
     this.#configured = new Map(configured.map(({ nodeId, endpoint }) => [nodeId, endpoint]));
   }
 
-  /** Also uses addresses from the metadata from now on. */
-  follow(known: () => KnownPeers): void {
-    this.#known = known;
+  /** From now on, ignores announcements of a second process with the node id of a working voter, which would cut that voter off. */
+  ignoreDuplicates(isDuplicate: (replica: ReplicaKey) => boolean): void {
+    this.#isDuplicate = isDuplicate;
   }
 
-  /** Called when a node announced its address. */
-  heard(node: NodeId, endpoint: PeerEndpoint): void {
-    this.#heard.delete(node);
-    if (this.#heard.size >= MAX_HEARD) this.#heard.delete(this.#heard.keys().next().value!);
-    this.#heard.set(node, endpoint);
+  /** Called when a replica announced its address. */
+  heard(replica: ReplicaKey, endpoint: PeerEndpoint): void {
+    if (!this.#isDuplicate(replica)) this.#set(replica.nodeId, endpoint);
+  }
+
+  /** Called when the voters or the image may have changed. Addresses that changed in the metadata replace earlier ones. */
+  update(known: KnownPeers): void {
+    const before = this.#known;
+    this.#known = known;
+    if (before === undefined) return;
+    if (known.image.parts.brokers !== before.image.parts.brokers) {
+      for (const broker of known.image.brokers()) {
+        const endpoint = peerEndpointOf(broker);
+        if (endpoint === undefined || broker.epoch === before.image.broker(broker.id)?.epoch) continue;
+        this.#set(broker.id as number as NodeId, endpoint);
+      }
+    }
+    if (known.voters === before.voters) return;
+    for (const { nodeId, endpoint } of known.voters) {
+      if (!isSameEndpoint(endpoint, voterEndpointOf(before.voters, nodeId))) this.#set(nodeId, endpoint);
+    }
   }
 
   addressOf(node: NodeId): PeerEndpoint | undefined {
-    const said = this.#configured.get(node) ?? this.#heard.get(node);
-    if (said !== undefined) return said;
-    const known = this.#known?.();
-    const voter = known?.voters.find(({ nodeId }) => nodeId === node);
-    return voter?.endpoint ?? known?.image.broker(node)?.endpoints.find(({ name }) => name === PEER_LISTENER);
+    const endpoint = this.#configured.get(node) ?? this.#latest.get(node);
+    if (endpoint !== undefined || this.#known === undefined) return endpoint;
+    return voterEndpointOf(this.#known.voters, node) ?? peerEndpointOf(this.#known.image.broker(node));
   }
+
+  #set(node: NodeId, { host, port }: PeerEndpoint): void {
+    this.#latest.delete(node);
+    if (this.#latest.size >= MAX_ADDRESSES) this.#latest.delete(this.#latest.keys().next().value!);
+    this.#latest.set(node, { host, port });
+  }
+}
+
+function voterEndpointOf(voters: VoterSet, node: NodeId): PeerEndpoint | undefined {
+  return voters.find(({ nodeId }) => nodeId === node)?.endpoint;
+}
+
+function peerEndpointOf(broker: BrokerImage | undefined): PeerEndpoint | undefined {
+  return broker?.endpoints.find(({ name }) => name === PEER_LISTENER);
 }

@@ -1,8 +1,8 @@
-// Executes quorum changes on the quorum leader: adding and removing voters, and transferring leadership. Each call resolves when the change
+// Executes quorum changes on the quorum leader: adding, removing and updating voters, and transferring leadership. Each call resolves when the change
 // has taken effect, or reports an unknown outcome.
 
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
-import type { VoterChange } from '@tidemark/raft';
+import type { VoterChange, VoterUpdate } from '@tidemark/raft';
 import type { AppliedBarriers } from './applied-barriers.ts';
 import { tooLate } from './leader-caller.ts';
 import { Pauses } from './pauses.ts';
@@ -28,13 +28,13 @@ export class QuorumChanges {
     this.#pauses = new Pauses(options.clock);
   }
 
-  async changeVoters(change: VoterChange, timeoutMs: number): Promise<Done> {
+  async changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<Done> {
     const { clock, quorum, barriers } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let proposed = quorum.proposeVoters(change);
-    // A new replica may still have to catch up.
+    // A new replica may still have to catch up. The sender of an update retries by itself.
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
-      if (this.#pauses.isClosed) break;
+      if (this.#pauses.isClosed || change.type === 'update') break;
       await this.#pauses.wait(this.#options.retryBackoffMs);
       proposed = quorum.proposeVoters(change);
     }

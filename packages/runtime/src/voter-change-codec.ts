@@ -1,7 +1,20 @@
 // Encodes a voter change as the body of a request between nodes.
 
 import { failure, FieldReader, FieldWriter, flag, MalformedRecord, type Failure } from '@tidemark/core';
-import { endpointCodec, replicaCodec, type VoterChange } from '@tidemark/raft';
+import { endpointCodec, replicaCodec, type Voter, type VoterChange } from '@tidemark/raft';
+
+export function encodeVoter(voter: Voter): Uint8Array {
+  const writer = new FieldWriter();
+  replicaCodec.write(writer, voter);
+  endpointCodec.write(writer, voter.endpoint);
+  return writer.finish();
+}
+
+/** Throws MalformedRecord. */
+export function decodeVoter(bytes: Uint8Array): Voter {
+  const reader = new FieldReader(bytes);
+  return { ...replicaCodec.read(reader), endpoint: endpointCodec.read(reader) };
+}
 
 export function encodeVoterChange(change: VoterChange): Uint8Array {
   const writer = new FieldWriter();

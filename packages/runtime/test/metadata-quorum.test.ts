@@ -133,28 +133,6 @@ describe('the metadata quorum', () => {
     expect(group.fatal).to.deep.equal([]);
   });
 
-  it('treats a voter that lost its disk as an observer until an operator replaces it', async () => {
-    const group = await QuorumGroup.withBroker({ voters: 3 });
-    await group.createTopic(1, 'kept');
-    const old = group.key(3);
-    await group.clock.settle(group.stop(3));
-    group.wipe(3);
-    await group.clock.settle(group.start(3));
-    await group.same();
-    expect(group.node(3).quorum.role).to.equal('observer');
-    expect(group.topics(3)).to.deep.equal(['kept']);
-    const voter = { ...group.key(3), endpoint: { host: 'node-3', port: 9291 } };
-    const add = () => group.clock.settle(group.node(1).changeVoters({ type: 'add', voter }, TIMEOUT_MS));
-    expect(errorOf(await add())).to.equal('INVALID_REQUEST');
-    const removed = await group.clock.settle(
-      group.node(1).changeVoters({ type: 'remove', replica: old }, TIMEOUT_MS),
-    );
-    expect(removed).to.deep.equal({ ok: true });
-    expect(await add()).to.deep.equal({ ok: true });
-    await group.until(() => group.node(3).quorum.role === 'follower');
-    expect(group.node(3).quorum.voters).to.have.length(3);
-  });
-
   it('rejects an added voter that kept its log but lost its vote', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3 });
     await group.clock.settle(group.start(4, { isController: true }));

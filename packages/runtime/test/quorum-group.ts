@@ -86,6 +86,8 @@ interface Process {
 export interface StartOptions {
   readonly isController?: boolean;
   readonly clusterId?: string;
+  /** The advertised PEER port. Default: 9291. */
+  readonly port?: number;
 }
 
 export class QuorumGroup {
@@ -253,8 +255,9 @@ export class QuorumGroup {
   }
 
   /** Replaces the disks of a stopped node. */
-  replaceDisks(id: number, disk: SimDisk, store: SimKeyValueStore): void {
+  replaceDisks(id: number, disk: SimDisk, store: SimKeyValueStore, directoryId?: string): void {
     const machine = this.#machine(id);
+    machine.directoryId = directoryId ?? machine.directoryId;
     machine.disk = disk;
     machine.store = store;
   }
@@ -338,7 +341,7 @@ export class QuorumGroup {
       snapshotEveryBytes: this.#options.snapshotEveryBytes ?? 1024 * 1024,
       snapshotEveryMs: 0,
       self: this.key(id),
-      endpoint: { host: `node-${id}`, port: 9291 },
+      endpoint: { host: `node-${id}`, port: as.port ?? 9291 },
       isController: as.isController ?? id <= voters,
       broker: id as BrokerId,
       configuredVoters,

@@ -4,7 +4,7 @@
 //
 // A node that lost its disk also looks new. It must not form a second cluster over the data of the first one. Therefore all configured
 // voters must be present, and a single node that is not new ends the formation. This node is then a voter if the other node lists its
-// directory id among the voters, and otherwise an observer that an operator can add.
+// directory id among the voters, and otherwise an observer. If it replaces a lost disk, it then claims the vote (voter-updater.ts).
 
 import {
   FieldReader,
@@ -63,7 +63,7 @@ export interface FormationOptions {
   readonly clock: Clock;
   /** Called with the missing nodes whenever they change. */
   readonly onWaiting: (missing: readonly NodeId[]) => void;
-  readonly onPeer: (node: NodeId, endpoint: PeerEndpoint) => void;
+  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
 }
 
 /** Forms a quorum, and answers other nodes that do. */
@@ -128,7 +128,7 @@ export class Formation {
   #receive(from: NodeId, payload: Uint8Array): void {
     const hello = decodeHello(payload);
     if (hello?.from.nodeId !== from || hello.clusterId !== this.#options.clusterId) return;
-    this.#options.onPeer(from, hello.endpoint);
+    this.#options.onPeer(hello.from, hello.endpoint);
     if (!hello.isReply) this.#say(from, true);
     if (this.#settle === undefined) return;
     if (hello.voters === undefined) {

@@ -45,7 +45,7 @@ export async function openParts(options: MetadataNodeOptions, onRoomLost: () => 
     channel: router.channel(peerChannels.formation),
     clock,
     onWaiting,
-    onPeer: (node, at) => directory.heard(node, at),
+    onPeer: (replica, at) => directory.heard(replica, at),
   });
   const mayForm = options.isController && configuredVoters.some(({ nodeId }) => nodeId === self.nodeId);
   let isFirstStart = false;

@@ -21,6 +21,7 @@ import { DISK_FULL_MESSAGE, saysDiskFull, type PartitionLog } from '@tidemark/lo
 import {
   decodeMessage,
   encodeMessage,
+  findVoter,
   Raft,
   type Entry,
   type EntryRead,
@@ -35,6 +36,7 @@ import {
   type SnapshotRead,
   type VoterChange,
   type VoterSet,
+  type VoterUpdate,
 } from '@tidemark/raft';
 import type { PeerChannel } from '../peer-router.ts';
 import { entriesOf, entryBatch, entryFault } from './entry-batches.ts';
@@ -66,6 +68,8 @@ export interface QuorumListener {
   readSnapshot(read: SnapshotRead): Promise<SnapshotPiece | undefined>;
   /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
   roleChanged(): void;
+  /** Called when another voter set took effect, before any message is sent to its voters. */
+  votersChanged(): void;
 }
 
 export interface RaftQuorumOptions {
@@ -76,8 +80,8 @@ export interface RaftQuorumOptions {
   readonly channel: PeerChannel;
   readonly clock: Clock;
   readonly listener: QuorumListener;
-  /** Called when an observer announced its address. */
-  readonly onPeer: (node: NodeId, endpoint: PeerEndpoint) => void;
+  /** Called when a replica announced its own address or that of the leader. */
+  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -117,6 +121,7 @@ export class RaftQuorum {
         readonly isServing: boolean;
       }
     | undefined;
+  #toldVoters: VoterSet | undefined;
   #rejected = 0;
 
   constructor(options: RaftQuorumOptions) {
@@ -175,6 +180,11 @@ export class RaftQuorum {
     return this.#raft.votersAsOf(offset);
   }
 
+  /** See `Raft.isDuplicate`. */
+  isDuplicate(replica: ReplicaKey): boolean {
+    return this.#raft.isDuplicate(replica, this.#now());
+  }
+
   /** Proposes a batch with `count` records. Takes ownership of `batch`. */
   propose(batch: Uint8Array, count: number): RaftProposed | Failure {
     const refused = this.#proposalRefusal();
@@ -184,7 +194,7 @@ export class RaftQuorum {
     return proposed;
   }
 
-  proposeVoters(change: VoterChange): RaftProposed | Failure {
+  proposeVoters(change: VoterChange | VoterUpdate): RaftProposed | Failure {
     const refused = this.#proposalRefusal();
     if (refused !== undefined) return refused;
     const proposed = this.#raft.proposeVoters(change, this.#now());
@@ -322,7 +332,12 @@ export class RaftQuorum {
       this.#rejected += 1;
       return;
     }
-    if (message.type === 'join') this.#options.onPeer(message.from.nodeId, message.endpoint);
+    if (message.type === 'join') this.#options.onPeer(message.from, message.endpoint);
+    if (message.type === 'leaderHint' && message.leader !== undefined && this.leader === undefined) {
+      // The leader may be a voter that was added or has moved since this replica last followed the log.
+      const leader = findVoter(message.voters, message.leader);
+      if (leader !== undefined) this.#options.onPeer(leader, leader.endpoint);
+    }
     this.#raft.step(message, this.#now());
     this.#kick();
   }
@@ -352,6 +367,10 @@ export class RaftQuorum {
       this.#isSavingHardState = false;
     }
     if (this.#isClosed) return;
+    if (this.#toldVoters !== this.voters) {
+      this.#toldVoters = this.voters;
+      this.#options.listener.votersChanged();
+    }
     this.#send(ready.messages);
     this.#tellRole();
     this.#settleReads(ready);

@@ -78,7 +78,7 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
       severity: voters.length - silent.length < majority ? 'critical' : 'warning',
       what: 'silent-voters',
       detail: `${counted(silent.length, 'voter')} of ${voters.length} ${silent.length === 1 ? 'has' : 'have'} not responded for ${silentMs} ms: ${ids(silent)}`,
-      remedy: 'restart the node; if its disk is lost, remove it as a voter and add it again (docs/quorum.md)',
+      remedy: 'restart the node; if its disk is lost, start it with an empty directory (docs/quorum.md)',
       command: 'tidemark quorum status',
     });
   }

@@ -1,7 +1,7 @@
 // Single-server membership changes (Raft thesis, 4.1): consecutive voter sets in a log differ by one voter. A leader starts a change only
 // after the previous one and an entry of its own term are committed (the correction of 2015).
 
-import { replicaName, type VoterSet } from '@tidemark/raft';
+import { replicaName, VACANT_DIRECTORY, type VoterSet } from '@tidemark/raft';
 import { nameOf } from './log-history.ts';
 import { type Checker, type CheckerState } from './checker.ts';
 
@@ -10,7 +10,12 @@ export function voterChange({ report }: CheckerState): Checker {
     appending: (view, link) => {
       if (link.voters === undefined) return;
       const before = link.previous?.votersLink;
-      const difference = before?.voters === undefined ? 0 : differences(before.voters, link.voters);
+      const old = before?.voters ?? link.voters;
+      // A vacancy is not a replica, so a voter may take its place or leave it behind in one change.
+      const difference = Math.max(
+        differences(occupied(old), occupied(link.voters)),
+        Math.abs(old.length - link.voters.length),
+      );
       if (difference > 1) {
         report('voter-change', `${nameOf(link)} changes ${difference} voters at once`);
       }
@@ -30,6 +35,9 @@ export function voterChange({ report }: CheckerState): Checker {
     },
   };
 }
+
+const occupied = (voters: VoterSet): VoterSet =>
+  voters.filter(({ directoryId }) => directoryId !== VACANT_DIRECTORY);
 
 function differences(before: VoterSet, after: VoterSet): number {
   const old = new Set(before.map(replicaName));
