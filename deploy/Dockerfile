@@ -54,8 +54,9 @@ ENV NODE_ENV=production \
 # 9290: clients, 9291: other nodes, 9292: metrics and health, 9092: Kafka clients, if `listeners` has KAFKA
 EXPOSE 9290 9291 9292 9092
 STOPSIGNAL SIGTERM
-# Healthy means registered, caught up and not shutting down. Does not need curl. `docker inspect` shows the response.
-HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 CMD ["node", "/app/healthcheck.js"]
+# Healthy means that the next node may be stopped: this one serves, has its vote, and its replicas are in sync. After the loss of a disk that
+# takes as long as copying the data, so the start period is long. It ends with the first success. `docker inspect` shows the response.
+HEALTHCHECK --interval=5s --timeout=3s --start-period=6h --retries=3 CMD ["node", "/app/healthcheck.js"]
 # The exec form makes the node process 1, so that it receives SIGTERM, hands over its leaderships, flushes and exits with 0.
 ENTRYPOINT ["tidemark"]
 CMD ["server"]

@@ -15,7 +15,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is not ready'
-          description: 'Its /readyz says why: starting, not heard by the controller, behind, or draining.'
+          description: 'Its /readyz says why: starting, not heard by the controller, catching up, or draining.'
       - alert: TidemarkNoActiveController
         expr: sum(tidemark_active_controller) < 1
         for: 30s

@@ -25,7 +25,7 @@ describe('a controller that lost its disk', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY });
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY, hasHttp: true });
   });
 
   afterEach(function () {
@@ -36,67 +36,24 @@ describe('a controller that lost its disk', function () {
     await cluster.dispose();
   });
 
-  it('returns as a new observer, and votes only after it was added to the quorum', async () => {
+  it('is ready when it votes and is in sync again, so that all disks can be replaced in turn', async () => {
     const admin = cluster.admin();
     await admin.createTopic({ name: 'before', partitions: 3, replicationFactor: 3 });
-    const old = member((await cluster.quorum()).voters, 3)!.directoryId;
-    const lost = cluster.node(3);
-    await lost.server.kill();
-    await lost.wipe();
-    const wipedMs = performance.now();
-    await lost.start();
-    const readyMs = performance.now() - wipedMs;
-
-    const told = await eventually('a new observer, and no contact with the old voter', 10_000, async () => {
-      const quorum = await cluster.quorum();
-      const silent = member(quorum.voters, 3)!.lastContactMs;
-      const isKnown = member(quorum.observers, 3)?.matchOffset === quorum.logEndOffset;
-      return isKnown && (silent < 0 || silent > 600) ? quorum : undefined;
-    });
-    expect(member(told.voters, 3)!.directoryId).to.equal(old);
-    const fresh = member(told.observers, 3)!.directoryId;
-    expect(fresh).not.to.equal(old);
-    expect((await lost.cluster()).topicCount).to.equal(1);
-
-    const health = await cluster.cli(['cluster', 'health', '-o', 'json']);
-    expect(health.code).to.equal(3);
-    const { reasons } = JSON.parse(health.stdout) as { reasons: readonly { what: string }[] };
-    expect(reasons.map(({ what }) => what))
-      .to.include('silent-voters')
-      .and.include('quorum-at-risk');
-
-    // One of three votes is lost. Without another node there is no majority, whatever the node with the new disk contains.
-    const other = (await cluster.leader()).id === 1 ? cluster.node(2) : cluster.node(1);
-    await other.server.kill();
-    const refused = await lost.call(
-      adminService.CreateTopics,
-      { topics: [{ name: 'without-a-majority', partitionCount: 1, replicationFactor: 1 }], timeoutMs: 2_000 },
-      4_000,
-    );
-    expect(refused.results[0]!.error?.name).to.be.oneOf(['REQUEST_TIMED_OUT', 'NOT_CONTROLLER']);
-    await other.start();
-    await cluster.leader();
-
-    const voteMs = performance.now();
-    const removed = await cluster.cli(['quorum', 'remove-voter', `3:${old}`]);
-    expect(removed.code, removed.stderr).to.equal(0);
-    // The leader may remember the old replica for a moment. Until then the node id alone is ambiguous.
-    await eventually('node 3 is a voter again', 15_000, async () =>
-      (await cluster.cli(['quorum', 'add-voter', '--node', '3'])).code === 0 ? true : undefined,
-    );
-    const bothMs = performance.now() - voteMs;
-    const { voters, observers } = await cluster.quorum();
-    expect(voters.map(({ nodeId }) => nodeId)).to.deep.equal([1, 2, 3]);
-    expect(member(voters, 3)!.directoryId).to.equal(fresh);
-    expect(observers).to.deep.equal([]);
-    expect(lost.logged('role in the quorum').at(-1)?.['role']).to.be.oneOf(['follower', 'leader']);
-
-    await other.server.kill();
-    await admin.createTopic({ name: 'with-the-new-vote', partitions: 1, replicationFactor: 1 });
-    await other.start();
-    process.stdout.write(
-      `      served again ${Math.round(readyMs)} ms after its folder was emptied; vote removed and added in ${Math.round(bothMs)} ms, by two commands\n`,
-    );
+    const old = (await cluster.quorum()).voters;
+    for (const node of cluster.nodes) {
+      await node.server.kill();
+      await node.wipe();
+      await node.start();
+      await eventually(`node ${node.id} is ready`, 30_000, async () => {
+        const response = await fetch(`http://${node.server.listeners.HTTP!}/readyz`);
+        await response.text();
+        return response.ok || undefined;
+      });
+      const { voters } = await cluster.quorum();
+      expect(member(voters, node.id)!.directoryId).not.to.equal(member(old, node.id)!.directoryId);
+      expect(await node.cluster()).to.include({ topicCount: 1, underReplicatedPartitionCount: 0 });
+    }
+    await admin.createTopic({ name: 'after', partitions: 1, replicationFactor: 3 });
   });
 });
 

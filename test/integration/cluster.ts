@@ -42,6 +42,8 @@ export interface ClusterOptions {
   readonly credentials?: ChannelCredentials;
   /** Each node has a listener for Kafka clients. */
   readonly hasKafka?: boolean;
+  /** Each node also has an HTTP listener, on another port after each start. */
+  readonly hasHttp?: boolean;
 }
 
 /** Short timeouts, for tests that do not depend on the defaults. */
@@ -286,7 +288,7 @@ export class Cluster {
         'node.id': `${id}`,
         'process.roles': roles,
         'controller.quorum.voters': voters,
-        listeners: listenersOn(ports),
+        listeners: listenersOn(ports) + (shared.hasHttp === true ? ',HTTP://127.0.0.1:0' : ''),
         ...shared.settings,
         ...settings,
       },

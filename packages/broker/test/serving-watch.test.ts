@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import type { Clock } from '@tidemark/core';
 import { HealthRegistry } from '@tidemark/rpc';
+import type { CatchUpStep } from '@tidemark/runtime';
 import { Readiness } from '../src/listeners/readiness.ts';
 import { ServingWatch, type ServingWatchOptions } from '../src/listeners/serving-watch.ts';
 import { testConfig } from './harness.ts';
@@ -43,6 +44,11 @@ describe('node readiness', () => {
     health.set('', 'SERVING');
     const readiness = new Readiness(health);
     const state = { isIsolated: false, leader: {} as object | undefined, commitOffset: 5, appliedOffset: 5 };
+    const catchUp = {
+      pending: undefined as CatchUpStep | undefined,
+      resets: 0,
+      reset: () => catchUp.resets++,
+    };
     const watch = new ServingWatch({
       clock,
       config: testConfig('unused', { 'broker.session.timeout.ms': '9000' }),
@@ -55,9 +61,10 @@ describe('node readiness', () => {
           return state.appliedOffset;
         },
       } as unknown as ServingWatchOptions['metadata'],
+      catchUp,
       lifecycle: state,
     });
-    return { clock, health, readiness, state, watch };
+    return { clock, health, readiness, state, catchUp, watch };
   }
 
   it('is lost while the controller is unreachable, and returns with the connection', () => {
@@ -93,6 +100,17 @@ describe('node readiness', () => {
     state.commitOffset = 1_006;
     clock.pass(500);
     expect(readiness.reasons['caught-up']).to.contain('1001');
+  });
+
+  it('waits for the node to catch up, while the gRPC health service reports that it serves', () => {
+    const { clock, health, readiness, state, catchUp } = watched();
+    catchUp.pending = { what: 'vote', message: 'not yet' };
+    clock.pass(500);
+    expect([readiness.ready, readiness.reasons]).to.deep.equal([false, { vote: 'not yet' }]);
+    expect([health.get(''), catchUp.resets]).to.deep.equal(['SERVING', 0]);
+    state.isIsolated = true;
+    clock.pass(500);
+    expect(catchUp.resets).to.equal(1);
   });
 
   it('leaves no timer after close', () => {

@@ -140,6 +140,11 @@ export class Partition implements Watchable {
     return this.#closedBy === undefined && this.#image.leader === this.#context.self;
   }
 
+  /** On a follower: the error with which the leader rejected its latest fetch. */
+  get leaderError(): Failure | undefined {
+    return this.#role?.role === 'follower' ? this.#role.leaderError : undefined;
+  }
+
   get inSyncReplicas(): readonly BrokerId[] {
     return this.leading?.inSyncReplicas ?? this.#image.isr;
   }

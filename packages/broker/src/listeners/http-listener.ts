@@ -1,4 +1,4 @@
-// The HTTP listener for operators: `/healthz` (the process is running), `/readyz` (the node can serve requests; otherwise JSON with the
+// The HTTP listener for operators: `/healthz` (the process is running), `/readyz` (the node serves and has caught up; otherwise JSON with the
 // reasons) and `/metrics` (Prometheus text format). All endpoints are read-only.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';

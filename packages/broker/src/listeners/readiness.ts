@@ -1,16 +1,20 @@
-// Tracks whether the node can serve requests, and the reasons if not. `/readyz` and grpc.health.v1 report this state.
+// Tracks whether the node is ready, and the reasons if not. grpc.health.v1 is for clients and load balancers: it reports whether the node
+// can serve requests. `/readyz` is for supervisors, which stop the next node when this one is ready: it also requires that the node has
+// caught up.
 
 import type { HealthRegistry } from '@tidemark/rpc';
+import type { CatchUp } from '@tidemark/runtime';
 
 export class Readiness {
   readonly #reasons = new Map<string, string>();
   readonly #health: HealthRegistry;
+  #catchUp: Pick<CatchUp, 'pending'> | undefined;
 
   constructor(health: HealthRegistry) {
     this.#health = health;
   }
 
-  /** Marks the node as not ready for a named reason, e.g. `starting`, `draining` or `log-folder`. */
+  /** Marks the node as unable to serve for a named reason, e.g. `starting`, `draining` or `log-folder`. */
   block(name: string, reason: string): void {
     this.#reasons.set(name, reason);
     this.#health.setAll('NOT_SERVING');
@@ -21,11 +25,18 @@ export class Readiness {
     if (this.#reasons.size === 0) this.#health.setAll('SERVING');
   }
 
+  /** From now on, the node is ready only when it has caught up. */
+  require(catchUp: Pick<CatchUp, 'pending'>): void {
+    this.#catchUp = catchUp;
+  }
+
   get ready(): boolean {
-    return this.#reasons.size === 0;
+    return this.#reasons.size === 0 && this.#catchUp?.pending === undefined;
   }
 
   get reasons(): Readonly<Record<string, string>> {
-    return Object.fromEntries(this.#reasons);
+    if (this.#reasons.size > 0) return Object.fromEntries(this.#reasons);
+    const step = this.#catchUp?.pending;
+    return step === undefined ? {} : { [step.what]: step.message };
   }
 }

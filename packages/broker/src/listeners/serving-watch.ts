@@ -3,7 +3,7 @@
 // than the session timeout, does not change the result. Otherwise every election would mark all nodes as not ready.
 
 import type { BrokerConfig, Clock, Timer } from '@tidemark/core';
-import type { BrokerLifecycle, MetadataNode } from '@tidemark/runtime';
+import type { BrokerLifecycle, CatchUp, MetadataNode } from '@tidemark/runtime';
 import type { Readiness } from './readiness.ts';
 
 export interface ServingWatchOptions {
@@ -11,6 +11,7 @@ export interface ServingWatchOptions {
   readonly config: BrokerConfig;
   readonly readiness: Readiness;
   readonly metadata: Pick<MetadataNode, 'quorum' | 'appliedOffset'>;
+  readonly catchUp: Pick<CatchUp, 'pending' | 'reset'>;
   /** Undefined on a node without the broker role. */
   readonly lifecycle: Pick<BrokerLifecycle, 'isIsolated'> | undefined;
 }
@@ -27,6 +28,7 @@ export class ServingWatch {
   constructor(options: ServingWatchOptions) {
     this.#options = options;
     this.#leaderSeenMs = options.clock.monotonicMs();
+    options.readiness.require(options.catchUp);
     this.#schedule();
   }
 
@@ -43,11 +45,14 @@ export class ServingWatch {
   }
 
   #look(): void {
-    const { clock, config, readiness, metadata, lifecycle } = this.#options;
+    const { clock, config, readiness, metadata, catchUp, lifecycle } = this.#options;
     const sessionMs = config.get('broker.session.timeout.ms');
     const judge = (name: string, reason: string | undefined): void => {
       if (reason === undefined) readiness.clear(name);
-      else readiness.block(name, reason);
+      else {
+        readiness.block(name, reason);
+        catchUp.reset();
+      }
     };
     judge(
       'registered',

@@ -132,7 +132,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       },
       nodeSettings(config),
     );
-    const { broker, metadata } = node;
+    const { broker, metadata, catchUp } = node;
     const process = {
       ...{ config, clock, tracing, log, metrics: requests, peerCalls },
       onFatal: (cause: unknown) => failure.raise(cause, 'the process exits because of a bug'),
@@ -146,7 +146,14 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       folder,
     });
     server.serve(listeners, health);
-    const serving = new ServingWatch({ clock, config, readiness, metadata, lifecycle: broker?.lifecycle });
+    const serving = new ServingWatch({
+      clock,
+      config,
+      readiness,
+      metadata,
+      catchUp,
+      lifecycle: broker?.lifecycle,
+    });
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {

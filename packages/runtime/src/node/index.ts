@@ -1,3 +1,4 @@
+export { CatchUp, type CatchUpStep } from './catch-up.ts';
 export * from './node-ports.ts';
 export { INDEX_CACHE_BYTES, nodeSettings, type NodeSettings } from './node-settings.ts';
 export { METADATA_STORE_NAME } from './log-directory.ts';

@@ -32,6 +32,7 @@ import {
   type TransactionParts,
 } from './broker-parts.ts';
 import { DirectoryLevel } from './directory-level.ts';
+import { CatchUp } from './catch-up.ts';
 import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
 import type { ClientServer, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -53,6 +54,8 @@ export interface OpenNode {
   readonly clusterId: string;
   readonly codecs: Codecs;
   readonly metadata: MetadataNode;
+  /** A node serves clients before it has caught up. */
+  readonly catchUp: CatchUp;
   /** Undefined on a node without the broker role. */
   readonly broker: OpenBroker | undefined;
   /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly. */
@@ -99,7 +102,8 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   parts.metadata = metadata;
   parts.directoryLevel = new DirectoryLevel(ports, identity, metadata);
   observer.onMetadata?.(metadata);
-  const node = { self, clusterId, codecs, metadata };
+  parts.catchUp = catchUpOf(ports, settings, metadata, parts);
+  const node = { self, clusterId, codecs, metadata, catchUp: parts.catchUp };
   if (!nodeRole(config).isBroker) {
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
@@ -149,6 +153,25 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };
+}
+
+function catchUpOf(
+  { clock, failure }: NodePorts,
+  { config, lifecycle }: NodeSettings,
+  metadata: MetadataNode,
+  parts: NodeParts,
+): CatchUp {
+  return new CatchUp({
+    metadata,
+    broker: nodeRole(config).isBroker ? (config.get('node.id') as BrokerId) : undefined,
+    isLeaderFaulty: (topic, { partition }) =>
+      parts.replicas?.partition(topic, partition)?.leaderError?.error === 'KAFKA_STORAGE_ERROR',
+    clock,
+    requestTimeoutMs: lifecycle.requestTimeoutMs,
+    retryBackoffMs: lifecycle.retryBackoffMs,
+    onFatal: (cause) =>
+      failure.raise(cause, 'the readiness check failed because of a bug; the process exits'),
+  });
 }
 
 async function shutDown(
@@ -204,6 +227,7 @@ class NodeParts {
   network: Network | undefined;
   metadata: MetadataNode | undefined;
   directoryLevel: DirectoryLevel | undefined;
+  catchUp: CatchUp | undefined;
   fullDisk: FullDisk | undefined;
   lifecycle: BrokerLifecycle | undefined;
   replicas: ReplicaManager | undefined;
@@ -214,6 +238,7 @@ class NodeParts {
 
   /** With the epoch of a broker that was running, so that its next registration can refer to it. */
   async close(brokerEpoch?: BrokerEpoch): Promise<void> {
+    this.catchUp?.close();
     this.fullDisk?.close();
     this.lifecycle?.close();
     await this.groups?.close();

@@ -55,6 +55,7 @@ export class FollowingReplica {
   #deletionTimer: Timer | undefined;
   /** The known reason for waiting. */
   #refusal: Failure | undefined;
+  #leaderError: Failure | undefined;
   #isDeleting = false;
   #isOver = false;
 
@@ -97,6 +98,11 @@ export class FollowingReplica {
     return this.#machine.state;
   }
 
+  /** The error with which the leader rejected a fetch, until it sends offsets or records again. */
+  get leaderError(): Failure | undefined {
+    return this.#leaderError;
+  }
+
   get refusal(): Failure | undefined {
     return this.state === 'waiting' ? this.#refusal : undefined;
   }
@@ -137,6 +143,7 @@ export class FollowingReplica {
       return;
     }
     this.#append(answer.bytes, checked, done);
+    this.#leaderError = undefined;
     this.#learned();
     this.#throttle(answer.bytes.length);
   }
@@ -173,6 +180,7 @@ export class FollowingReplica {
   answered(asked: AskedPosition, answer: Exclude<SlotAnswer, SlotBatches> & FetchAnswer): void {
     if (this.#isOver) return;
     const { log, context } = this.#options;
+    this.#leaderError = answer.type === 'refused' ? answer.failure : undefined;
     this.#do(this.#machine.answered(asked, answer, log, context.clock.monotonicMs()));
     this.#learned();
   }
