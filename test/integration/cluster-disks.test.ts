@@ -25,7 +25,11 @@ describe('a controller that lost its disk', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY, hasHttp: true });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: HASTY,
+      hasHttp: true,
+    });
   });
 
   afterEach(function () {

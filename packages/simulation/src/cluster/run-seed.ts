@@ -207,24 +207,16 @@ class SeedRun {
     const { clock, violations } = this.#world;
     const endMs = clock.monotonicMs() + HEALING_MS;
     const probe = new Probe(this.#world, this.#history, prng);
-    const mending = { isDone: false, isUnderWay: false };
     for (;;) {
-      if (!mending.isDone && !mending.isUnderWay) {
-        mending.isUnderWay = true;
-        void nemesis.mendVoters().then((isDone) => {
-          mending.isDone = isDone;
-          mending.isUnderWay = false;
-        });
-      }
       await clock.advance(SLICE_MS);
       replicas.observe();
       if (this.#hasFailed) return;
       probe.ask();
-      const others = mending.isDone
+      const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ?? records.missing ?? groups.missing ?? clients?.missing)
           : 'a command'
-        : 'a healthy quorum';
+        : 'nodes with a new disk to vote and be ready';
       // Check this last: if nothing else is missing, compaction or retention has failed to remove records.
       const missing = others ?? upkeep?.missing;
       if (missing === undefined) break;

@@ -2,6 +2,7 @@
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
 import { clientMutants } from './client-mutants.ts';
+import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { type Mutant } from './mutant.ts';
 import { queueMutants } from './queue-mutants.ts';
@@ -111,6 +112,7 @@ const raftMutants: readonly Mutant[] = [
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants,
+  ...diskReplacementMutants,
   ...recordMutants,
   ...groupMutants,
   ...reachabilityMutants,

@@ -12,6 +12,8 @@ export const checkerNames = [
   'state-machine-safety',
   'one-vote-per-term',
   'voter-change',
+  /** A node with a new disk was ready before it had its vote or its records. */
+  'ready-too-early',
   'image-equality',
   'controller-invariants',
   'linearizable-read',

@@ -86,6 +86,8 @@ export type Fault = Timed &
         readonly awayMs: number;
       }
     | { readonly type: 'wipe' }
+    /** All voters get an empty disk, each when the previous one is ready. */
+    | { readonly type: 'replace-disks' }
   );
 
 export interface Schedule {
@@ -211,6 +213,7 @@ const kinds: readonly (readonly [weight: number, draw: (prng: SimPrng) => Untime
   [8, () => ({ type: 'add-voter' })],
   [6, () => ({ type: 'remove-voter' })],
   [5, () => ({ type: 'wipe' })],
+  [3, () => ({ type: 'replace-disks' })],
   [6, (prng) => ({ type: 'two-voter-changes', first: anyOf(prng, ['add', 'remove']) })],
   [6, (prng) => ({ type: 'late-snapshot', awayMs: 400 + prng.below(1_600) })],
 ];

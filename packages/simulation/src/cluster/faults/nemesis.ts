@@ -1,6 +1,6 @@
 // The nemesis injects the faults of a schedule into a simulated cluster and ends all of them in the healing phase. It never destroys data
 // that the cluster must keep. At most one disk is lost at a time, and only if every partition on it has another in-sync replica (see
-// `#mayWipe`). A lost disk counts against the quorum until its replica is removed from the voters. A power failure may hit all nodes,
+// `#mayWipe`). A lost disk counts against the quorum until its vote has moved or was removed. A power failure may hit all nodes,
 // because acknowledged data is synced.
 
 import { isInternalTopic, OFFSETS_TOPIC, type NodeId } from '@tidemark/core';
@@ -8,6 +8,7 @@ import { type ReplicaKey } from '@tidemark/raft';
 import { noNetworkFaults } from '../../ports/sim-network.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import { Ambushes } from './ambushes.ts';
+import { DiskReplacements } from './disk-replacements.ts';
 import { type Fault, type Schedule, type Victims } from './faults.ts';
 import { cutNetwork } from './network-cut.ts';
 import { isClientTopic } from '../checkers/client-history.ts';
@@ -25,6 +26,7 @@ const STOPPING_MS = 20;
 export class Nemesis {
   readonly #world: SimWorld;
   readonly #voters: VoterChanges;
+  readonly #disks: DiskReplacements;
   readonly #ambushes: Ambushes;
   #isHealing = false;
   #usualNetwork = noNetworkFaults;
@@ -32,6 +34,7 @@ export class Nemesis {
   constructor(world: SimWorld) {
     this.#world = world;
     this.#voters = new VoterChanges(world);
+    this.#disks = new DiskReplacements(world, this.#voters, (host) => this.#mayWipe(host));
     this.#ambushes = new Ambushes(world);
   }
 
@@ -49,10 +52,11 @@ export class Nemesis {
     }
   }
 
-  /** Ends all faults and starts all nodes. `mendVoters` does what requires a working quorum. */
+  /** Ends all faults and starts all nodes. */
   heal(): void {
     this.#isHealing = true;
     this.#voters.stop();
+    this.#disks.stop();
     this.#ambushes.end();
     this.#world.network.heal();
     for (const host of this.#world.hosts) {
@@ -63,9 +67,9 @@ export class Nemesis {
     }
   }
 
-  /** Removes the voter that lost its disk from the quorum. Call it until it returns true. */
-  mendVoters(): Promise<boolean> {
-    return this.#voters.mend();
+  /** Whether the nodes that lost a disk have their votes and are ready again. No operator helps them after `heal`. */
+  get areDisksReplaced(): boolean {
+    return this.#voters.isComplete && this.#disks.areFinished;
   }
 
   #strike(fault: Fault, prng: SimPrng): (() => void) | undefined {
@@ -120,7 +124,7 @@ export class Nemesis {
       case 'lonely-return': {
         const host = this.#any(prng);
         if (fault.how !== 'wipe') host.end(fault.how);
-        else if (this.#mayWipe(host)) this.#voters.lose(host, prng);
+        else if (this.#mayWipe(host)) this.#disks.wipe(host, prng);
         else return undefined;
         return () => this.#ambushes.returnAlone(host, fault.cutMs);
       }
@@ -170,9 +174,12 @@ export class Nemesis {
       case 'wipe': {
         const host = hosts[prng.below(hosts.length)]!;
         if (!this.#mayWipe(host)) return undefined;
-        this.#voters.lose(host, prng);
+        this.#disks.wipe(host, prng);
         return () => this.#restart([host]);
       }
+      case 'replace-disks':
+        this.#disks.inTurn(prng);
+        return undefined;
     }
   }
 

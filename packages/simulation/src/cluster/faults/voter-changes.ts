@@ -1,7 +1,7 @@
-// Changes the voters on behalf of the nemesis: adds, removes, and replaces a voter that lost its disk. At most one voter's disk is lost at
+// Changes the voters on behalf of the nemesis: adds and removes voters, and wipes their disks. At most one voter's disk is lost at
 // a time, and only if the remaining voters are a majority of every set that may take effect.
 
-import { findVoter, replicaName, type ReplicaKey, type Voter } from '@tidemark/raft';
+import { findVoter, isSameReplica, replicaName, type ReplicaKey, type Voter } from '@tidemark/raft';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
@@ -16,8 +16,8 @@ type Change =
 
 export class VoterChanges {
   readonly #world: SimWorld;
-  /** The voter that lost its disk. */
-  #lost: ReplicaKey | undefined;
+  /** The voter that lost its disk most recently. */
+  #wiped: SimHost | undefined;
   /** Number of changes in progress. */
   #underWay = 0;
   #isStopped = false;
@@ -26,7 +26,7 @@ export class VoterChanges {
     this.#world = world;
   }
 
-  /** Stops all changes except the removal of the lost voter. */
+  /** Stops all changes. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -50,17 +50,24 @@ export class VoterChanges {
     return !this.isVoter(host) || committed.length >= 3;
   }
 
-  /** Wipes the host's disk. A voter is then replaced. */
+  /** Wipes the host's disk. A voter regains its vote by itself, but sometimes an operator removes and adds it at the same time. */
   lose(host: SimHost, prng: SimPrng): void {
-    if (this.isVoter(host)) this.#lost = host.key;
+    if (this.isVoter(host)) this.#wiped = host;
     host.wipe();
-    void this.#replaceLost(prng);
+    if (prng.below(4) === 0) void this.#replaceLost(host, prng);
   }
 
-  /** Removes the voter that lost its disk from the quorum. Call it until it returns true. */
-  async mend(): Promise<boolean> {
-    await this.#removeLost();
+  /** Whether no committed voter lacks its disk. */
+  get isComplete(): boolean {
     return this.#lost === undefined;
+  }
+
+  /** The committed voter that stands for the wiped host: its old directory or the vacancy. */
+  get #lost(): ReplicaKey | undefined {
+    const key = this.#wiped?.key;
+    return this.#committedVoters().find(
+      (voter) => voter.nodeId === key?.nodeId && !isSameReplica(voter, key),
+    );
   }
 
   async change(prng: SimPrng, type: 'add' | 'remove'): Promise<void> {
@@ -81,20 +88,13 @@ export class VoterChanges {
     }
   }
 
-  async #replaceLost(prng: SimPrng): Promise<void> {
-    for (let turn = 0; turn < CHANGE_TRIES && this.#lost !== undefined && !this.#isStopped; turn++) {
+  async #replaceLost(host: SimHost, prng: SimPrng): Promise<void> {
+    for (let turn = 0; turn < CHANGE_TRIES && !this.isComplete && !this.#isStopped; turn++) {
       await this.#sleep(RETRY_MS);
-      await this.#removeLost();
+      const replica = this.#lost;
+      if (replica !== undefined) await this.#ask({ type: 'remove', replica });
     }
-    if (this.#lost === undefined && !this.#isStopped) await this.change(prng, 'add');
-  }
-
-  async #removeLost(): Promise<void> {
-    const lost = this.#lost;
-    if (lost === undefined) return;
-    await this.#ask({ type: 'remove', replica: lost });
-    // Regardless of the answer, the voter is removed once the committed set does not contain it.
-    if (findVoter(this.#committedVoters(), lost) === undefined) this.#lost = undefined;
+    if (!this.isVoter(host)) await this.change(prng, 'add');
   }
 
   #committedVoters(): readonly Voter[] {
