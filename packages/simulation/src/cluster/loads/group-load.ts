@@ -3,7 +3,9 @@
 
 import { OFFSETS_TOPIC } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
-import { GroupClient } from './group-client.ts';
+import { DirectGroupRequests } from './direct-group-requests.ts';
+import { GroupClient, type GroupClientOptions } from './group-client.ts';
+import { type GroupRequests } from './group-requests.ts';
 import { type GroupHistory } from '../checkers/group-history.ts';
 import { type ClientLink } from './record-client.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
@@ -27,7 +29,14 @@ export class GroupLoad {
   readonly #clients = new Map<string, readonly GroupClient[]>();
   #isStopped = false;
 
-  constructor(world: SimWorld, history: GroupHistory, options: GroupLoadOptions, prng: SimPrng) {
+  /** `requestsOf` creates the protocol of a member. Without it, members call the coordinator directly. */
+  constructor(
+    world: SimWorld,
+    history: GroupHistory,
+    options: GroupLoadOptions,
+    prng: SimPrng,
+    requestsOf?: (name: string, options: GroupClientOptions) => GroupRequests,
+  ) {
     this.#world = world;
     this.#options = options;
     this.#prng = prng;
@@ -37,7 +46,10 @@ export class GroupLoad {
       const clients = Array.from({ length: membersPerGroup }, (_, member) => {
         const instance = prng.chance(3) ? `instance-${member}` : undefined;
         const place = { ...each, group, instance, topic: RECORD_TOPIC, coordinators: COORDINATORS };
-        return new GroupClient(world, history, place, prng.fork(`${group} ${member}`));
+        const own = prng.fork(`${group} ${member}`);
+        const requests =
+          requestsOf?.(`${group}-${member}`, place) ?? new DirectGroupRequests(world, place, own);
+        return new GroupClient(world, history, place, requests, own);
       });
       this.#clients.set(group, clients);
     }
