@@ -126,6 +126,8 @@ export const layers = {
       'messages',
       'api',
       'rpc',
+      'kafka',
+      'compression',
       'broker',
       'client',
     ],

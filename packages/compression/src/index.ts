@@ -1,1 +1,2 @@
 export { nodeCodecs } from './node-codecs.ts';
+export { loadZstdWasm } from './zstd-wasm.ts';

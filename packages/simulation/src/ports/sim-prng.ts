@@ -61,6 +61,11 @@ export class SimPrng implements Prng {
     return oneIn > 0 && this.below(oneIn) === 0;
   }
 
+  /** One of `items`, which must not be empty. */
+  pick<T>(items: readonly T[]): T {
+    return items[this.below(items.length)] as T;
+  }
+
   /** Returns an independent stream, determined by the current state and `label`. */
   fork(label = ''): SimPrng {
     let seed = this.uint32();

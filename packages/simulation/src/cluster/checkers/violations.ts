@@ -76,6 +76,12 @@ export const checkerNames = [
   'key-order',
   /** The dead letter of a record has no or other content, or the record was accepted. */
   'wrong-dead-letter',
+  /** A partition with a backlog got nothing in many responses that served other partitions. */
+  'starved-partition',
+  /** A batch in a log or a response cannot be decompressed or parsed. */
+  'unreadable-batch',
+  /** A response of the Kafka listener is out of order or incomplete. */
+  'protocol-error',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

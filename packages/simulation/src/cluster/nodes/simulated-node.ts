@@ -4,6 +4,7 @@
 import {
   type BrokerConfig,
   type Failure,
+  type Listener,
   type Network,
   type NodeId,
   type Offset,
@@ -105,6 +106,13 @@ export interface PartitionPlace {
   /** Eligible leader replicas. */
   readonly elr: readonly number[];
 }
+
+export const kafkaListenerAt = (host: string): Listener => ({
+  name: 'KAFKA',
+  kind: 'KAFKA',
+  host,
+  port: 9_092,
+});
 
 /** A broker that serves clients. See `clients/sim-listener.ts`. */
 export interface ServingBroker {

@@ -1,0 +1,243 @@
+// A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per leader, and moves partitions that returned
+// records to the end of its list. It reads each partition from offset 0.
+
+import { type ErrorName, partitionName } from '@tidemark/core';
+import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
+import { AbortedFilter, RecordCursor } from '@tidemark/record';
+import { FetchFairness, type FetchTurn } from '../cluster/checkers/fetch-fairness.ts';
+import { simCodecs } from '../ports/sim-codecs.ts';
+import { ClientFetchSession, type FetchPosition } from './client-fetch-session.ts';
+import {
+  type Decoded,
+  errorOf,
+  type KafkaClient,
+  REQUEST_TIMEOUT_MS,
+  type TopicPartition,
+} from './kafka-client.ts';
+
+export interface FetchOptions {
+  readonly hasSessions: boolean;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  readonly partitionMaxBytes: number;
+  /** Average time that the application needs for a response, in milliseconds. A slow one has a backlog. */
+  readonly pauseMs: number;
+}
+
+export interface ConsumerOptions extends FetchOptions {
+  readonly isCommittedOnly: boolean;
+  readonly onRecord: (from: TopicPartition, offset: number, value: string) => void;
+}
+
+type PartitionResponse = Decoded<
+  ResponseOf<typeof kafkaApis.fetch>
+>['responses'][number]['partitions'][number];
+
+interface Assigned extends TopicPartition {
+  readonly name: string;
+  offset: number;
+  /** The end of the readable records, according to the leader of this epoch. */
+  end: { readonly offset: number; readonly epoch: number } | undefined;
+  /** It is part of a request in flight, or backs off. */
+  isBusy: boolean;
+}
+
+interface Source {
+  readonly session: ClientFetchSession;
+  readonly fairness: FetchFairness;
+  isBusy: boolean;
+}
+
+/** The first with zstd, the first with tagged fields, and one with topic IDs. */
+const FETCH_VERSIONS = [10, 12, 17];
+const MAX_WAIT_MS = 200;
+/** Java's consumer throws an exception for all other errors of a partition. */
+const RETRIED_ERRORS: ReadonlySet<ErrorName> = new Set([
+  'NOT_LEADER_OR_FOLLOWER',
+  'REPLICA_NOT_AVAILABLE',
+  'KAFKA_STORAGE_ERROR',
+  'FENCED_LEADER_EPOCH',
+  'UNKNOWN_LEADER_EPOCH',
+  'OFFSET_NOT_AVAILABLE',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'UNKNOWN_TOPIC_ID',
+  'INCONSISTENT_TOPIC_ID',
+]);
+const decoder = new TextDecoder();
+
+export class KafkaConsumer {
+  readonly #client: KafkaClient;
+  readonly #options: ConsumerOptions;
+  readonly #version: number;
+  readonly #cursor = new RecordCursor({ codecs: simCodecs });
+  /** In the order of the next request. */
+  readonly #assigned = new Map<string, Assigned>();
+  readonly #sources = new Map<number, Source>();
+  #isCalm = false;
+  #isStopped = false;
+  lastError = 'none';
+
+  constructor(client: KafkaClient, options: ConsumerOptions) {
+    this.#client = client;
+    this.#options = options;
+    this.#version = client.prng.pick(FETCH_VERSIONS);
+  }
+
+  assign({ topic, partition }: TopicPartition): void {
+    const name = partitionName(topic, partition);
+    this.#assigned.set(name, { topic, partition, name, offset: 0, end: undefined, isBusy: false });
+    this.#poll();
+  }
+
+  /** All records below this offset have been read. */
+  position({ topic, partition }: TopicPartition): number {
+    return this.#assigned.get(partitionName(topic, partition))?.offset ?? 0;
+  }
+
+  /** Ends the pauses of the application. */
+  calm(): void {
+    this.#isCalm = true;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #poll(): void {
+    if (this.#isStopped) return;
+    const requests = new Map<number, FetchPosition[]>();
+    for (const assigned of this.#assigned.values()) {
+      if (assigned.isBusy) continue;
+      const leader = this.#client.leaderOf(assigned);
+      if (leader === undefined) this.#backOff(assigned);
+      if (leader === undefined || this.#sources.get(leader.broker)?.isBusy === true) continue;
+      const { topic, partition, name, offset } = assigned;
+      requests.set(leader.broker, [
+        ...(requests.get(leader.broker) ?? []),
+        { topic, partition, name, leader, offset },
+      ]);
+      assigned.isBusy = true;
+    }
+    for (const [broker, positions] of requests) void this.#fetch(broker, positions);
+  }
+
+  async #fetch(broker: number, positions: readonly FetchPosition[]): Promise<void> {
+    const client = this.#client;
+    const source = this.#sourceOf(broker);
+    source.isBusy = true;
+    const request = this.#request(source.session, positions);
+    const response = await client.send(
+      broker,
+      kafkaApis.fetch,
+      this.#version,
+      request,
+      MAX_WAIT_MS + REQUEST_TIMEOUT_MS,
+    );
+    for (const { name } of positions) this.#assigned.get(name)!.isBusy = false;
+    if (response?.errorCode === 0) {
+      source.session.succeeded(response.sessionId);
+      const turns = positions.map((position) => {
+        const result = response.responses
+          .filter(({ topic, topicId }) => topic === position.topic || topicId === position.leader.topicId)
+          .flatMap(({ partitions }) => partitions)
+          .find(({ partitionIndex }) => partitionIndex === position.partition);
+        return this.#take(position, result);
+      });
+      source.fairness.response(turns);
+      const { pauseMs } = this.#options;
+      if (!this.#isCalm && pauseMs > 0) await client.sleep(client.prng.below(2 * pauseMs));
+    } else {
+      this.lastError = errorOf(response?.errorCode ?? 0) ?? `no response from broker ${broker}`;
+      source.session.failed();
+      source.fairness.response([]);
+      await client.refresh();
+    }
+    source.isBusy = false;
+    this.#poll();
+  }
+
+  #request(session: ClientFetchSession, positions: readonly FetchPosition[]) {
+    const { minBytes, maxBytes, partitionMaxBytes, isCommittedOnly } = this.#options;
+    const { sessionId, sessionEpoch, changed, forgotten } = session.update(positions);
+    return {
+      sessionId,
+      sessionEpoch,
+      maxWaitMs: MAX_WAIT_MS,
+      // With a backlog and a minimum that no response reaches, every fetch would wait.
+      minBytes: this.#isCalm ? 1 : minBytes,
+      maxBytes,
+      isolationLevel: isCommittedOnly ? 1 : 0,
+      // To keep the order of the partitions, Java names a topic as often as needed, too.
+      topics: changed.map(({ topic, partition, leader, offset }) => ({
+        topic,
+        topicId: leader.topicId,
+        partitions: [{ partition, currentLeaderEpoch: leader.epoch, fetchOffset: offset, partitionMaxBytes }],
+      })),
+      forgottenTopicsData: forgotten.map(({ topic, partition, leader }) => ({
+        topic,
+        topicId: leader.topicId,
+        partitions: [partition],
+      })),
+    };
+  }
+
+  /** `result` is undefined if the session has no news for the partition. */
+  #take({ name, leader }: FetchPosition, result: PartitionResponse | undefined): FetchTurn {
+    const assigned = this.#assigned.get(name)!;
+    const { offset, end } = assigned;
+    const error = errorOf(result?.errorCode ?? 0);
+    const hasBacklog = error === undefined && end?.epoch === leader.epoch && offset < end.offset;
+    if (result !== undefined && error !== undefined) this.#fail(assigned, error, result);
+    else if (result !== undefined) {
+      const readableEnd = this.#options.isCommittedOnly ? result.lastStableOffset : result.highWatermark;
+      assigned.end = { offset: readableEnd, epoch: leader.epoch };
+      this.#read(assigned, result);
+    }
+    return { partition: name, hasBacklog, isServed: assigned.offset > offset };
+  }
+
+  #read(assigned: Assigned, { records, abortedTransactions }: PartitionResponse): void {
+    const bytes = records as Uint8Array | null;
+    if (bytes === null || bytes.length === 0) return;
+    const cursor = this.#cursor;
+    cursor.load(bytes, assigned.offset, new AbortedFilter(abortedTransactions ?? []));
+    while (cursor.next())
+      this.#options.onRecord(assigned, cursor.offset, decoder.decode(cursor.value() ?? undefined));
+    if (cursor.failure !== undefined) {
+      this.#client.world.violations.report('unreadable-batch', `${assigned.name}: ${cursor.failure.message}`);
+    }
+    assigned.offset = Math.max(assigned.offset, cursor.nextOffset);
+    this.#assigned.delete(assigned.name);
+    this.#assigned.set(assigned.name, assigned);
+  }
+
+  #fail(assigned: Assigned, error: ErrorName, { currentLeader }: PartitionResponse): void {
+    const client = this.#client;
+    const where = `${assigned.name} at ${assigned.offset}`;
+    assigned.end = undefined;
+    this.lastError = `${error} for ${where}`;
+    // No records are deleted, so the consumer has read beyond the committed ones.
+    if (error === 'OFFSET_OUT_OF_RANGE') client.world.violations.report('precommitted-read', this.lastError);
+    else if (!RETRIED_ERRORS.has(error)) client.reportFatal('Fetch', error, where);
+    if (!client.redirect(assigned, currentLeader)) this.#backOff(assigned);
+  }
+
+  #backOff(assigned: Assigned): void {
+    assigned.isBusy = true;
+    void this.#client.refresh().then(() => {
+      assigned.isBusy = false;
+      this.#poll();
+    });
+  }
+
+  #sourceOf(broker: number): Source {
+    let source = this.#sources.get(broker);
+    if (source === undefined) {
+      const { name, world } = this.#client;
+      const fairness = new FetchFairness(world.violations.report, `${name} at broker ${broker}`);
+      source = { session: new ClientFetchSession(this.#options.hasSessions), fairness, isBusy: false };
+      this.#sources.set(broker, source);
+    }
+    return source;
+  }
+}
