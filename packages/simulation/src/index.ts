@@ -34,6 +34,7 @@ export * from './cluster/checkers/cluster-checks.ts';
 export * from './cluster/faults/faults.ts';
 export * from './cluster/checkers/image-checks.ts';
 export * from './cluster/loads/loads.ts';
+export * from './cluster/loads/profiles.ts';
 export * from './cluster/run-seed.ts';
 export * from './cluster/nodes/simulated-node.ts';
 export * from './cluster/checkers/violations.ts';

@@ -25,6 +25,8 @@ export interface ClientLoadOptions {
   readonly membersPerGroup: number;
   /** Average time between two records of a topic in milliseconds. */
   readonly pauseMs: number;
+  /** Maximum number of records that a producer sends at once. Default: 1. */
+  readonly burst?: number | undefined;
   /** Time between two changes of topics, permissions or readers in milliseconds. */
   readonly changePauseMs: number;
   /** Time between two connection faults in milliseconds. Undefined: no faults. */
@@ -96,10 +98,10 @@ export class ClientLoad {
   }
 
   start(): void {
-    const { topics, changePauseMs, faultPauseMs, pauseMs } = this.#options;
+    const { topics, changePauseMs, faultPauseMs, pauseMs, burst } = this.#options;
     void this.#changes.createAll();
     for (const reader of this.#readers) reader.start();
-    for (const writer of this.#writers) writer.start(pauseMs);
+    for (const writer of this.#writers) writer.start(pauseMs, burst);
     this.#copies?.start();
     this.#queue?.start();
     this.#later?.start();

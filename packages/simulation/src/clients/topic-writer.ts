@@ -19,6 +19,7 @@ export class TopicWriter {
   readonly #producer: Producer<Uint8Array, string>;
   #written = 0;
   #underWay = 0;
+  #acknowledgedMs = -1;
   #isFinishing = false;
   #hasFinished = false;
   lastFailure = '';
@@ -55,11 +56,12 @@ export class TopicWriter {
     return this.#hasFinished && this.#underWay === 0;
   }
 
-  start(pauseMs: number): void {
+  /** Writes 1 to `burst` records at a time, every `pauseMs` on average. */
+  start(pauseMs: number, burst = 1): void {
     this.#process.clock.after((this.#prng.below(2_000) * pauseMs) / 1_000, () => {
       if (this.#isFinishing) return;
-      void this.write();
-      this.start(pauseMs);
+      for (let left = burst > 1 ? this.#prng.below(burst) : 0; left >= 0; left--) void this.write();
+      this.start(pauseMs, burst);
     });
   }
 
@@ -75,7 +77,8 @@ export class TopicWriter {
       );
       this.#history.acknowledge(value, receipt);
       this.#world.work.records++;
-      this.#world.work.batches++;
+      if (this.#acknowledgedMs !== this.#world.clock.monotonicMs()) this.#world.work.batches++;
+      this.#acknowledgedMs = this.#world.clock.monotonicMs();
       return undefined;
     } catch (error) {
       this.lastFailure = error instanceof Error ? error.message : String(error);

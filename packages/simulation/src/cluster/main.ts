@@ -1,12 +1,13 @@
 // `make sim`: runs seeds of the simulated cluster on all cores. Progress goes to stderr. The last line of stdout is the result, and the
 // exit code is 1 if a checker reported a violation. After an interrupt, running seeds finish before the results are printed.
 //
-//   node packages/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE] [--clients] [--job copies|queue|later|all] [--strict]
+//   node packages/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE] [--profile metadata|records|kafka|clients] [--clients] [--job copies|queue|later|all] [--strict]
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { STRICT_VARIABLE } from '../clients/expectations.ts';
 import { clientJobs, type ClientShare } from './loads/loads.ts';
+import { type Profile, profileNamed, profileOf } from './loads/profiles.ts';
 import { type Regression } from './regression.ts';
 import { DEFAULT_LIMIT_MS, runSeeds, type SeedJob, type SeedReport } from './seed-runner.ts';
 import { addWork, describeWork, noWork } from './work-done.ts';
@@ -35,12 +36,13 @@ function jobsOf(values: ReturnType<typeof options>): SeedJob[] {
   };
   if (values.replay !== undefined) {
     const { seed, schedule, loads } = JSON.parse(readFileSync(values.replay, 'utf8')) as Regression;
-    return [{ ...common, seed, schedule, loads, shrink: false }];
+    return [{ ...common, seed, schedule, loads, profile: profileOf(seed), shrink: false }];
   }
   const from = Number(values.from);
   return Array.from({ length: Number(values.seeds) }, (_, at) => ({
     ...common,
     seed: from + at,
+    profile: chosenProfile(values) ?? profileOf(from + at),
     schedule: undefined,
     loads: undefined,
   }));
@@ -57,6 +59,7 @@ function options() {
       'no-shrink': { type: 'boolean', default: false },
       replay: { type: 'string' },
       clients: { type: 'boolean', default: false },
+      profile: { type: 'string' },
       job: { type: 'string' },
       strict: { type: 'boolean', default: false },
     },
@@ -65,10 +68,15 @@ function options() {
 }
 
 function clientsOf({ clients, job }: ReturnType<typeof options>): ClientShare {
-  if (job === undefined) return clients ? 'always' : 'drawn';
+  if (job === undefined) return clients ? 'always' : 'never';
   const known = clientJobs.find((name) => name === job);
   if (known !== undefined) return known;
   throw new RangeError(`--job must be one of ${clientJobs.join(', ')}, but is "${job}"`);
+}
+
+function chosenProfile({ profile, clients, job }: ReturnType<typeof options>): Profile | undefined {
+  if (profile !== undefined) return profileNamed(profile);
+  return clients || job !== undefined ? 'clients' : undefined;
 }
 
 /** Default: one process per core. The results of seeds do not depend on it. */

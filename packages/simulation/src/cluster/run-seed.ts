@@ -3,11 +3,14 @@
 
 import { SimPrng } from '../ports/sim-prng.ts';
 import { type ClientLoad, type ClientLoadOptions } from '../clients/client-load.ts';
+import { type KafkaLoad, type KafkaLoadOptions } from '../kafka/kafka-load.ts';
+import { runBacklogTrial } from './faults/backlog-trial.ts';
 import { ClientHistory } from './checkers/client-history.ts';
-import { drawSchedule, type Schedule } from './faults/faults.ts';
+import { type Schedule } from './faults/faults.ts';
 import { GroupHistory } from './checkers/group-history.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { type ClientShare, drawLoads, type Loads } from './loads/loads.ts';
+import { drawProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { ReachabilityTrial, troubles, type Trouble } from './faults/reachability-trial.ts';
 import { RecordHistory } from './checkers/record-history.ts';
@@ -27,6 +30,14 @@ export type ClientLoadFactory = (
   prng: SimPrng,
 ) => Pick<ClientLoad, 'start' | 'calm' | 'missing' | 'check' | 'deliveries'>;
 
+/** Injected for the same reason. */
+export type KafkaLoadFactory = (
+  world: SimWorld,
+  history: RecordHistory,
+  options: KafkaLoadOptions,
+  prng: SimPrng,
+) => KafkaLoad;
+
 export interface SeedOptions {
   readonly seed: number;
   readonly factory: NodeFactory;
@@ -37,6 +48,8 @@ export interface SeedOptions {
   readonly loads?: Loads;
   /** Creates the workload of production clients. Without it there is none. */
   readonly clients?: ClientLoadFactory | undefined;
+  /** Creates the workload of Kafka clients. Without it there is none. */
+  readonly kafka?: KafkaLoadFactory | undefined;
   /** Minimum number of events in the safety phase. Default: 20,000. */
   readonly minEvents?: number;
   /** Ends the run with a `ReachabilityTrial`. By default one in `TRIAL_ONE_IN` seeds does, with alternating troubles. */
@@ -98,8 +111,9 @@ class SeedRun {
   constructor(options: SeedOptions) {
     const { seed, factory } = options;
     this.#options = options;
-    this.#voters = options.voters ?? (seed % 2 === 0 ? 3 : 5);
-    const observers = seed % 3 === 0 ? 2 : 1;
+    const nodes = options.loads?.nodes;
+    this.#voters = options.voters ?? nodes?.voters ?? (seed % 2 === 0 ? 3 : 5);
+    const observers = nodes?.observers ?? (seed % 3 === 0 ? 2 : 1);
     this.#world = new SimWorld({ seed, voters: this.#voters, observers, factory });
     this.#history = new ClientHistory(this.#world.violations.report);
     this.#records = new RecordHistory(this.#world.violations.report);
@@ -154,7 +168,15 @@ class SeedRun {
     const loads = this.#loads;
     const workload = new Workload(this.#world, this.#history, loads.commands);
     const records = new RecordLoad(this.#world, this.#records, loads.records, streams.records);
-    const groups = new GroupLoad(this.#world, this.#groups, loads.groups, streams.groups);
+    const kafka =
+      loads.kafka && this.#options.kafka?.(this.#world, this.#records, loads.kafka, prng.fork('kafka'));
+    const groups = new GroupLoad(
+      this.#world,
+      this.#groups,
+      loads.groups,
+      streams.groups,
+      kafka?.groupRequests,
+    );
     const upkeep =
       loads.upkeep === undefined
         ? undefined
@@ -170,6 +192,7 @@ class SeedRun {
         ? undefined
         : this.#options.clients?.(this.#world, loads.clients, prng.fork('real clients'));
     clients?.start();
+    kafka?.start();
     nemesis.begin(this.#schedule);
     const isOver = (): boolean =>
       this.#hasFailed ||
@@ -186,10 +209,16 @@ class SeedRun {
     upkeep?.stop();
     nemesis.heal();
     clients?.calm();
+    kafka?.calm();
     clock.trace.note('healing');
-    await this.#converge(nemesis, { records, groups, replicas, upkeep, clients }, prng.fork('healing'));
+    await this.#converge(
+      nemesis,
+      { records, groups, replicas, upkeep, clients, kafka },
+      prng.fork('healing'),
+    );
     groups.stop();
-    const { seed, trial = trialOf(seed) } = this.#options;
+    if (loads.hasBacklogTrial === true) await runBacklogTrial(this.#world);
+    const { seed, trial = loads.isLean === true ? undefined : trialOf(seed) } = this.#options;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
     await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();
@@ -201,7 +230,7 @@ class SeedRun {
 
   async #converge(
     nemesis: Nemesis,
-    { records, groups, replicas, upkeep, clients }: Parts,
+    { records, groups, replicas, upkeep, clients, kafka }: Parts,
     prng: SimPrng,
   ): Promise<void> {
     const { clock, violations } = this.#world;
@@ -214,7 +243,7 @@ class SeedRun {
       probe.ask();
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
-          ? (this.#unequal() ?? records.missing ?? groups.missing ?? clients?.missing)
+          ? (this.#unequal() ?? records.missing ?? groups.missing ?? clients?.missing ?? kafka?.missing)
           : 'a command'
         : 'nodes with a new disk to vote and be ready';
       // Check this last: if nothing else is missing, compaction or retention has failed to remove records.
@@ -232,6 +261,7 @@ class SeedRun {
     for (const { id, node } of nodes) this.#world.images.compare(`node ${id}`, node.image);
     this.#history.check(nodes[0]!.node.image);
     clients?.check();
+    kafka?.check();
     this.#deliveries = clients?.deliveries ?? 0;
     await clock.settle(records.check());
   }
@@ -287,6 +317,7 @@ interface Parts {
   readonly replicas: ReplicaChecks;
   readonly upkeep: UpkeepLoad | undefined;
   readonly clients: ReturnType<ClientLoadFactory> | undefined;
+  readonly kafka: KafkaLoad | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 1_000;
@@ -335,10 +366,13 @@ class Probe {
 export function drawnBy(
   seed: number,
   clients: ClientShare = 'never',
+  profile: Profile = 'metadata',
 ): { readonly schedule: Schedule; readonly loads: Loads } {
   const own = new SimPrng(seed);
-  const prng = own.fork('schedule');
-  const durationMs = 2_500 + prng.below(4_000);
-  const schedule = drawSchedule(prng, 4 + prng.below(24), durationMs);
-  return { schedule, loads: drawLoads(own.fork('loads'), clients) };
+  const schedule = drawProfileSchedule(own.fork('schedule'), profile);
+  const loads = drawLoads(
+    own.fork('loads'),
+    profile === 'clients' && clients === 'never' ? 'always' : clients,
+  );
+  return { schedule, loads: withProfile(loads, profile, own.fork('profile')) };
 }

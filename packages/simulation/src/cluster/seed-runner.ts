@@ -5,6 +5,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { type Schedule } from './faults/faults.ts';
 import { type ClientShare, type Loads } from './loads/loads.ts';
+import { type Profile } from './loads/profiles.ts';
 import { WATCHDOG_SIGNAL } from './seed-watchdog.ts';
 import { drawnBy, type SeedResult } from './run-seed.ts';
 import { noWork } from './work-done.ts';
@@ -19,6 +20,8 @@ export interface SeedJob {
   readonly loads: Loads | undefined;
   /** Ignored if `loads` is set. */
   readonly clients: ClientShare;
+  /** Ignored if `schedule` and `loads` are set. */
+  readonly profile: Profile;
   /** Processor time in milliseconds after which a run is considered hung. */
   readonly limitMs: number;
 }
@@ -115,7 +118,7 @@ class Worker {
 }
 
 function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
-  const drawn = drawnBy(seed, given.clients);
+  const drawn = drawnBy(seed, given.clients, given.profile);
   return {
     seed,
     voters: 0,

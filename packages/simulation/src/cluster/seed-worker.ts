@@ -1,8 +1,7 @@
 // A child process that runs the seeds it receives. See seed-runner.ts.
 
-import { ClientLoad } from '../clients/client-load.ts';
-import { productionNodes } from './nodes/production-node.ts';
-import { drawnBy, runSeed, type SeedOptions, type SeedResult } from './run-seed.ts';
+import { type ProductionRun, runProduction } from './production-run.ts';
+import { drawnBy, type SeedResult } from './run-seed.ts';
 import { type SeedJob, type SeedReport } from './seed-runner.ts';
 import { processorMs, SeedWatchdog } from './seed-watchdog.ts';
 import { shrink } from './shrink.ts';
@@ -12,17 +11,16 @@ const watchdog = new SeedWatchdog();
 process.on('SIGINT', () => undefined);
 
 async function answer(job: SeedJob): Promise<SeedReport> {
-  const { seed, twice, minEvents, schedule, shrink: isShrunk, limitMs, clients } = job;
-  const loads = job.loads ?? drawnBy(seed, clients).loads;
+  const { seed, twice, minEvents, shrink: isShrunk, limitMs, clients, profile } = job;
+  const drawn = drawnBy(seed, clients, profile);
+  const { schedule = drawn.schedule, loads = drawn.loads } = job;
   const startedMs = processorMs();
-  const run = (more: Partial<SeedOptions>): Promise<SeedResult> =>
+  const run = (more: Partial<ProductionRun>): Promise<SeedResult> =>
     watchdog.watch(limitMs, () =>
-      runSeed({
+      runProduction({
         seed,
-        factory: productionNodes(seed, loads),
-        clients: (world, options, prng) => new ClientLoad(world, options, prng),
         ...(minEvents === undefined ? {} : { minEvents }),
-        ...(schedule === undefined ? {} : { schedule }),
+        schedule,
         loads,
         ...more,
       }),

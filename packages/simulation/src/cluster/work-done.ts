@@ -3,7 +3,7 @@
 export interface WorkDone {
   /** Records acknowledged to producers whose history is checked. */
   records: number;
-  /** The batches of these records. Production clients send each record as soon as they have it, so it counts as one. */
+  /** The batches of these records. For production clients: records that are acknowledged together. */
   batches: number;
   /** Faults of the schedule that were injected. */
   faults: number;

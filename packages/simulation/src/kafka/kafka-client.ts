@@ -83,7 +83,9 @@ export class KafkaClient {
       connection = new KafkaConnection(this.world, this.name, stream);
       this.#connections.set(broker, connection);
     }
-    return connection.send(api as Api<unknown, unknown>, version, request, timeoutMs) as Promise<Decoded<Response> | undefined>;
+    return connection.send(api as Api<unknown, unknown>, version, request, timeoutMs) as Promise<
+      Decoded<Response> | undefined
+    >;
   }
 
   requestsInFlight(broker: number): number {

@@ -167,7 +167,8 @@ export class KafkaTransactor {
     send: (broker: number) => Promise<Response | undefined>,
   ): Promise<Response | undefined> {
     const client = this.#client;
-    for (let failures = 0; ; await client.sleep(backoffMs(failures++))) {
+    for (let failures = 0; ; failures++) {
+      if (failures > 0) await client.sleep(backoffMs(failures - 1));
       this.#coordinator ??= await client.findCoordinator(coordinatorTypes.transaction, client.name);
       if (this.#coordinator === undefined) continue;
       const response = await send(this.#coordinator);

@@ -1,6 +1,6 @@
 // The Kafka listener of a simulated broker: the production server and request handlers, on simulated streams.
 
-import { createLogger, RequestMetrics, RequestServer, Tracing } from '@tidemark/broker';
+import { createLogger, type RequestMetrics, RequestServer, Tracing } from '@tidemark/broker';
 import { type ByteStream, FetchSessionCache, KafkaServer } from '@tidemark/kafka';
 import { HealthRegistry, ReceiveMemory } from '@tidemark/rpc';
 import { type ClientServer } from '@tidemark/runtime';

@@ -3,13 +3,14 @@
 // processor time, and these are reported separately. The last line shows how many mutants were found. The exit code is 1 unless all were
 // found.
 //
-//   node packages/simulation/dist/mutants/main.js [--seeds N] [--from N] [--jobs N] [--only TEXT]
+//   node packages/simulation/dist/mutants/main.js [--seeds N] [--from N] [--jobs N] [--only TEXT] [--profile NAME]
 
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { runSeeds, type SeedJob, type SeedReport } from '../cluster/seed-runner.ts';
 import { type CheckerName } from '../cluster/checkers/violations.ts';
+import { type Profile, profileNamed } from '../cluster/loads/profiles.ts';
 import { DEFAULT_SEEDS, MUTANT_VARIABLE, planted, type Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
@@ -24,6 +25,8 @@ interface Bounds {
   readonly from: number;
   /** Overrides the mutant's own number. */
   readonly seeds: number | undefined;
+  /** Overrides the mutant's own profile. */
+  readonly profile: Profile | undefined;
   readonly workers: number;
 }
 
@@ -40,7 +43,7 @@ interface Verdict {
 
 async function judge(
   mutant: Mutant,
-  { from, seeds = mutant.seeds ?? DEFAULT_SEEDS, workers }: Bounds,
+  { from, seeds = mutant.seeds ?? DEFAULT_SEEDS, profile = mutant.profile ?? 'metadata', workers }: Bounds,
 ): Promise<Verdict> {
   let caught: Verdict['caught'];
   let done = 0;
@@ -54,6 +57,7 @@ async function judge(
     schedule: undefined,
     loads: undefined,
     clients: mutant.clients ?? ('never' as const),
+    profile,
     limitMs: LIMIT_MS,
   };
   const jobs = Array.from({ length: seeds }, (_, at): SeedJob => ({ ...job, seed: from + at }));
@@ -95,6 +99,7 @@ async function main(): Promise<void> {
     options: {
       seeds: { type: 'string' },
       from: { type: 'string', default: '1' },
+      profile: { type: 'string' },
       only: { type: 'string', default: '' },
       jobs: { type: 'string', default: `${availableParallelism()}` },
     },
@@ -105,6 +110,7 @@ async function main(): Promise<void> {
   const bounds = {
     from: Number(values.from),
     seeds: values.seeds === undefined ? undefined : Number(values.seeds),
+    profile: values.profile === undefined ? undefined : profileNamed(values.profile),
     workers: Number(values.jobs),
   };
   let count = 0;

@@ -3,6 +3,7 @@
 
 import { type CheckerName } from '../cluster/checkers/violations.ts';
 import { type ClientShare } from '../cluster/loads/loads.ts';
+import { type Profile } from '../cluster/loads/profiles.ts';
 
 export interface Mutant {
   readonly name: string;
@@ -18,6 +19,8 @@ export interface Mutant {
   readonly seeds?: number;
   /** Which runs have production clients, and what these do. Default: none. */
   readonly clients?: ClientShare;
+  /** The profile of all runs. Default: `metadata`, whose runs are short and have a little of everything. */
+  readonly profile?: Profile;
 }
 
 /** Every mutant is found within two minutes of processor time. This is 2.5 times the number of seeds that run in this time. */

@@ -5,6 +5,7 @@ import { type ClientLoadOptions } from '../../clients/client-load.ts';
 import { type CopyLoadOptions } from '../../clients/copy-load.ts';
 import { type QueueLoadOptions } from '../../clients/queue-load.ts';
 import { type ScheduleLoadOptions } from '../../clients/schedule-load.ts';
+import { type KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type GroupLoadOptions } from './group-load.ts';
 import { type RecordLoadOptions } from './record-load.ts';
@@ -19,30 +20,36 @@ export interface Loads {
   readonly upkeep?: UpkeepLoadOptions | undefined;
   /** Workload of production clients. Undefined: none. */
   readonly clients?: ClientLoadOptions | undefined;
+  /** Workload of Kafka clients, which includes the members of `groups`. Undefined: none. A run cannot have both kinds of clients. */
+  readonly kafka?: KafkaLoadOptions | undefined;
+  /** Default: three or five voters and one or two observers, depending on the seed. */
+  readonly nodes?: { readonly voters: number; readonly observers: number } | undefined;
+  /** The nodes do less idle work and recover sooner; see `leanVariant`. Such a run has no trial that depends on their timeouts. */
+  readonly isLean?: boolean | undefined;
+  /** The run ends with `runBacklogTrial`. */
+  readonly hasBacklogTrial?: boolean | undefined;
 }
 
 /** Work of production clients that a run can be limited to. `all`: the other three at the same time. */
 export const clientJobs = ['copies', 'queue', 'later', 'all'] as const;
 export type ClientJob = (typeof clientJobs)[number];
 
-/** Which runs have production clients. `drawn`: one in four. A job: all, and they do little else. */
-export type ClientShare = 'never' | 'drawn' | 'always' | ClientJob;
+/** Which runs have production clients. A job: all, and they do little else. */
+export type ClientShare = 'never' | 'always' | ClientJob;
 
 /** Enough commands to keep the metadata changing. With the drawn ones, a run with all jobs would spend much of its time on them. */
 const FEW_COMMANDS = { clients: 1, pauseMs: 400 };
 
-export function drawLoads(prng: SimPrng, share: ClientShare = 'drawn'): Loads {
+export function drawLoads(prng: SimPrng, share: ClientShare): Loads {
   const loads = {
     commands: drawCommands(prng.fork('commands')),
     records: drawRecords(prng.fork('records')),
     groups: drawGroups(prng.fork('groups')),
     upkeep: drawUpkeep(prng.fork('upkeep')),
   };
-  const clientPrng = prng.fork('clients');
-  const clients = drawClients(clientPrng);
+  if (share === 'never') return loads;
+  const clients = drawClients(prng.fork('clients'));
   const only = clientJobs.find((job) => job === share);
-  const hasClients = (clientPrng.chance(4) && share === 'drawn') || share === 'always' || only !== undefined;
-  if (!hasClients) return loads;
   // The other workloads would cause most of the events without checking more than other runs do.
   const records = {
     ...loads.records,

@@ -11,13 +11,15 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { BatchBuilder, RecordCursor, type Codecs } from '@tidemark/record';
+import { compressionTypes, type CompressionType, RecordCursor } from '@tidemark/record';
 import { type ProduceOutcome } from '@tidemark/runtime';
+import { simCodecs } from '../../ports/sim-codecs.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type RecordHistory } from '../checkers/record-history.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { type PartitionPlace } from '../nodes/simulated-node.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
+import { batchOf } from './record-batch.ts';
 
 interface Batch {
   readonly values: readonly string[];
@@ -35,9 +37,7 @@ const MAX_IN_FLIGHT = 5;
 const MAX_DELAY_MS = 3;
 /** How many times in a row a batch may be out of sequence although all earlier ones are acknowledged. */
 const MAX_GAPS = 30;
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const codecs = {} as Codecs;
 
 /** The partition's leader according to a random running node, and that node's view of the partition. */
 export function leaderOf(
@@ -62,6 +62,8 @@ export class RecordProducer {
   readonly #partition: number;
   readonly #id: number;
   readonly #acks: 'leader' | 'all';
+  readonly #batchRecords: number;
+  readonly #compression: CompressionType;
   #waiting: Batch[] = [];
   #nextSequence = 0;
   #isKnown = false;
@@ -79,6 +81,8 @@ export class RecordProducer {
       readonly id: number;
       readonly acks: 'leader' | 'all';
       readonly link: ClientLink;
+      readonly batchRecords: number;
+      readonly compresses: boolean;
     },
     prng: SimPrng,
   ) {
@@ -90,6 +94,8 @@ export class RecordProducer {
     this.#partition = options.partition;
     this.#id = options.id;
     this.#acks = options.acks;
+    this.#batchRecords = options.batchRecords;
+    this.#compression = options.compresses ? prng.pick(compressionTypes) : 'none';
   }
 
   get isIdle(): boolean {
@@ -112,7 +118,7 @@ export class RecordProducer {
   /** Adds a batch of a few records. */
   produce(): void {
     if (this.#waiting.length > 20) return;
-    const count = 1 + this.#prng.below(3);
+    const count = 1 + this.#prng.below(this.#batchRecords);
     const baseSequence = this.#nextSequence;
     const writer = `${this.#isPromised ? 'p' : 'w'}${this.#id}`;
     const values = Array.from({ length: count }, (_, at) => `${writer}:${baseSequence + at}`);
@@ -219,10 +225,8 @@ export class RecordProducer {
   }
 
   #build({ values, baseSequence }: Batch): Uint8Array {
-    const builder = new BatchBuilder({ capacityBytes: 256 });
-    for (const value of values) builder.append(1_800_000_000_000, null, encoder.encode(value));
     const identity = this.#isPromised ? { producerId: this.#id, producerEpoch: 0, baseSequence } : {};
-    return builder.build(identity).slice();
+    return batchOf(values, { ...identity, compression: this.#compression });
   }
 
   #delay(): number {
@@ -335,7 +339,7 @@ export function valuesIn(parts: readonly Uint8Array[]): {
   const values: string[] = [];
   let baseOffset = -1;
   for (const part of parts) {
-    const cursor = new RecordCursor({ codecs, maxInflatedBytes: 1 });
+    const cursor = new RecordCursor({ codecs: simCodecs });
     cursor.load(part);
     while (cursor.next()) {
       if (baseOffset < 0) baseOffset = cursor.offset;

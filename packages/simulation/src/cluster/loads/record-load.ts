@@ -25,6 +25,10 @@ export interface RecordLoadOptions {
   /** Average time between two deletions in a partition in milliseconds. Undefined: no deletions. */
   readonly deletePauseMs?: number | undefined;
   readonly link: ClientLink;
+  /** Maximum number of records in a batch. Default: 3. */
+  readonly batchRecords?: number | undefined;
+  /** Whether each producer draws a codec. Default: false. */
+  readonly compresses?: boolean | undefined;
 }
 
 export class RecordLoad {
@@ -43,13 +47,28 @@ export class RecordLoad {
     this.#history = history;
     this.#options = options;
     this.#prng = prng;
-    const { partitions, producersPerPartition, weakPartitions, link } = options;
+    const {
+      partitions,
+      producersPerPartition,
+      weakPartitions,
+      link,
+      batchRecords = 3,
+      compresses = false,
+    } = options;
     let id = 0;
     for (let partition = 0; partition < partitions; partition++) {
       const isWeak = partition < weakPartitions;
       for (let each = isWeak ? -1 : 0; each < producersPerPartition; each++) {
         const acks = each < 0 ? 'leader' : 'all';
-        const place = { topic: RECORD_TOPIC, partition, id: ++id, acks, link } as const;
+        const place = {
+          topic: RECORD_TOPIC,
+          partition,
+          id: ++id,
+          acks,
+          link,
+          batchRecords,
+          compresses,
+        } as const;
         this.#producers.push(new RecordProducer(world, history, place, prng.fork(`producer ${id}`)));
       }
       const forked = prng.fork(`consumer ${partition}`);

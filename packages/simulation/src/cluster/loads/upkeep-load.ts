@@ -13,7 +13,8 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { type PartitionLog } from '@tidemark/log';
-import { BatchBuilder, type Codecs, RecordCursor } from '@tidemark/record';
+import { BatchBuilder, compressionTypes, RecordCursor } from '@tidemark/record';
+import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { leaderOf } from './record-client.ts';
 import { openReplicas, placesOf } from '../checkers/replica-checks.ts';
@@ -24,6 +25,8 @@ import { attemptTopic } from './topic-attempt.ts';
 export interface UpkeepLoadOptions {
   /** Average time between two batches for a topic in milliseconds. */
   readonly pauseMs: number;
+  /** Whether each batch draws a codec. Default: false. */
+  readonly compresses?: boolean | undefined;
 }
 
 const COMPACTED = 'compacted';
@@ -54,7 +57,6 @@ export function upkeepConfig(broker: BrokerConfig, topic: string): TopicConfig |
 const FIRST_TIMESTAMP = 1_800_000_000_001;
 const KEYS = 5;
 const TIMEOUT_MS = 400;
-const codecs = {} as Codecs;
 
 interface Found {
   readonly offset: number;
@@ -65,15 +67,17 @@ interface Found {
 export class UpkeepLoad {
   readonly #world: SimWorld;
   readonly #pauseMs: number;
+  readonly #compresses: boolean;
   readonly #prng: SimPrng;
   readonly #builder = new BatchBuilder({ capacityBytes: 512 });
   #isStopped = false;
   #isLooking = false;
   #missing: string | undefined = 'a check of the logs that remove records';
 
-  constructor(world: SimWorld, { pauseMs }: UpkeepLoadOptions, prng: SimPrng) {
+  constructor(world: SimWorld, { pauseMs, compresses = false }: UpkeepLoadOptions, prng: SimPrng) {
     this.#world = world;
     this.#pauseMs = pauseMs;
+    this.#compresses = compresses;
     this.#prng = prng;
   }
 
@@ -150,7 +154,8 @@ export class UpkeepLoad {
       const value = this.#prng.chance(4) ? null : new Uint8Array(this.#prng.below(60));
       builder.append(timestampMs, Buffer.from(`k${this.#prng.below(KEYS)}`), value);
     }
-    return builder.build().slice();
+    const compression = this.#compresses ? this.#prng.pick(compressionTypes) : 'none';
+    return builder.build({ compression, codecs }).slice();
   }
 
   async #look(): Promise<string | undefined> {
@@ -171,7 +176,9 @@ export class UpkeepLoad {
       const where = `${place.topic} on node ${id}`;
       const kept = log.logEndOffset - log.logStartOffset;
       if (place.topic === EXPIRING && kept > 0) return `the removal of ${kept} expired offsets of ${where}`;
-      const records = await recordsOf(log);
+      const records = await recordsOf(log, (what) =>
+        this.#world.violations.report('unreadable-batch', `${where}: ${what}`),
+      );
       if (records === undefined) return `reading ${where}`;
       this.#checkTimes(where, records);
       const keys = new Set(records.map(({ key }) => key));
@@ -198,7 +205,10 @@ export class UpkeepLoad {
 }
 
 /** All records from the log start offset on. Undefined if the log cannot be read at the moment. */
-async function recordsOf(log: PartitionLog): Promise<readonly Found[] | undefined> {
+async function recordsOf(
+  log: PartitionLog,
+  onUnreadable: (what: string) => void,
+): Promise<readonly Found[] | undefined> {
   const records: Found[] = [];
   const cursor = new RecordCursor({ codecs });
   const upTo = log.logEndOffset;
@@ -214,6 +224,7 @@ async function recordsOf(log: PartitionLog): Promise<readonly Found[] | undefine
         const key = Buffer.from(cursor.key() ?? []).toString();
         records.push({ offset: cursor.offset, key, timestampMs: cursor.timestampMs });
       }
+      if (cursor.failure !== undefined) onUnreadable(cursor.failure.message);
     }
     offset = result.nextOffset;
   }

@@ -10,7 +10,6 @@ import {
   type Listener,
   TidemarkError,
 } from '@tidemark/core';
-import { type Codecs } from '@tidemark/record';
 import {
   type GroupCoordinator,
   type MetadataNode,
@@ -20,12 +19,14 @@ import {
   type ReplicaManager,
   StartupError,
 } from '@tidemark/runtime';
+import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import { type Loads } from '../loads/loads.ts';
 import { drawnBy } from '../run-seed.ts';
 import { ImageOf, VALUE_CONFIG } from './production-image.ts';
 import { variantOf, type Variant } from './production-variant.ts';
 import {
   type ImageView,
+  kafkaListenerAt,
   type NodeEnv,
   type NodeFactory,
   type PartitionPlace,
@@ -34,12 +35,9 @@ import {
 } from './simulated-node.ts';
 import { simulatedSettings } from './simulated-settings.ts';
 
-/** Simulated records are not compressed. */
-const codecs = {} as Codecs;
-
 /** The node factory for the simulated cluster of `seed` with its workloads. */
 export function productionNodes(seed: number, loads: Loads = drawnBy(seed).loads): NodeFactory {
-  const variant = variantOf(seed, loads.upkeep !== undefined);
+  const variant = variantOf(seed, loads);
   return (env) => open(env, variant);
 }
 
@@ -58,7 +56,7 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
       directory: `node-${self.nodeId}`,
       openStore: () => Promise.resolve(store),
       openNetwork: () => network,
-      advertised: [advertised],
+      advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],
       newDirectoryId: () => self.directoryId,
       log: logOf(env),
       observer: {

@@ -7,6 +7,7 @@ import { type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import { metadataLogConfig, type ReplicationSettings, type TopicSettings } from '@tidemark/runtime';
 import { SimPrng } from '../../ports/sim-prng.ts';
+import { type Loads } from '../loads/loads.ts';
 
 const simulatedLimits: RaftLimits = {
   ...defaultRaftLimits,
@@ -19,6 +20,8 @@ const simulatedLimits: RaftLimits = {
 export interface Variant {
   /** `broker.unreachable.timeout.ms` */
   readonly unreachableMs: number;
+  /** `broker.session.timeout.ms` */
+  readonly sessionTimeoutMs: number;
   readonly limits: RaftLimits;
   readonly log: LogConfig;
   readonly snapshotEveryBytes: number;
@@ -30,6 +33,8 @@ export interface Variant {
   readonly highWatermarkMs: number;
   /** Whether brokers run compaction and retention, at intervals suitable for a short run. */
   readonly hasUpkeep: boolean;
+  /** Whether brokers advertise a Kafka listener. */
+  readonly hasKafkaListener: boolean;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */
@@ -37,7 +42,7 @@ export interface Variant {
 }
 
 /** The variant of the simulated cluster of `seed`. */
-export function variantOf(seed: number, hasUpkeep: boolean): Variant {
+export function variantOf(seed: number, loads: Loads): Variant {
   // Use a separate random stream, so that the other settings of existing seeds do not change.
   const unreachableMs = [0, 400, 400][new SimPrng(seed).fork('unreachable').below(3)]!;
   const prng = new SimPrng(seed).fork('variant');
@@ -50,8 +55,9 @@ export function variantOf(seed: number, hasUpkeep: boolean): Variant {
     retentionBytes: segmentBytes,
     fileDeleteDelayMs: 500,
   };
-  return {
+  const variant: Variant = {
     unreachableMs,
+    sessionTimeoutMs: 1_000,
     log,
     limits: {
       ...simulatedLimits,
@@ -75,8 +81,27 @@ export function variantOf(seed: number, hasUpkeep: boolean): Variant {
     highWatermarkMs: anyOf(50, 500),
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
-    hasUpkeep,
+    hasUpkeep: loads.upkeep !== undefined,
+    hasKafkaListener: loads.kafka !== undefined,
     settings: new Map(),
     configs: new Map(),
+  };
+  return loads.isLean === true ? leanVariant(variant) : variant;
+}
+
+/**
+ * Nodes probe each other once per second, and roll the metadata log and save snapshots less often. Sessions are shorter, so that a restarted
+ * broker returns sooner, and the next fault finds a working cluster.
+ */
+function leanVariant(variant: Variant): Variant {
+  const { log, replication } = variant;
+  return {
+    ...variant,
+    unreachableMs: 6_000,
+    sessionTimeoutMs: 400,
+    log: { ...log, segmentBytes: 4 * log.segmentBytes, retentionBytes: 4 * log.segmentBytes },
+    snapshotEveryBytes: 4 * variant.snapshotEveryBytes,
+    replication: { ...replication, lagTimeMaxMs: 0.4 * replication.lagTimeMaxMs, keepAliveMs: 100 },
+    highWatermarkMs: 4 * variant.highWatermarkMs,
   };
 }

@@ -16,7 +16,6 @@ import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import { type Variant } from './production-variant.ts';
 import { type NodeEnv } from './simulated-node.ts';
 
-const SESSION_TIMEOUT_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
@@ -30,15 +29,15 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
       ...usual.metadata,
       timing: env.timing,
       limits: variant.limits,
-      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      sessionTimeoutMs: variant.sessionTimeoutMs,
       retryBackoffMs: RETRY_BACKOFF_MS,
       saveAfterMs: variant.saveAfterMs,
       snapshotEveryBytes: variant.snapshotEveryBytes,
       snapshotEveryMs: 0,
     },
     lifecycle: {
-      heartbeatIntervalMs: 300,
-      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      heartbeatIntervalMs: 0.3 * variant.sessionTimeoutMs,
+      sessionTimeoutMs: variant.sessionTimeoutMs,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       retryBackoffMs: RETRY_BACKOFF_MS,
     },

@@ -1,0 +1,114 @@
+// What a run spends its CPU time on. Metadata commands and probes cost several times as much as records, so only few seeds have many of them.
+// The others have a quiet controller, and use the time for more records and faults.
+
+import { type KafkaLoadOptions } from '../../kafka/kafka-load.ts';
+import { type FetchOptions } from '../../kafka/kafka-consumer.ts';
+import { type SimPrng } from '../../ports/sim-prng.ts';
+import { drawSchedule, type Schedule } from '../faults/faults.ts';
+import { type Loads } from './loads.ts';
+
+/**
+ * - `metadata`: many metadata commands, and a little of everything else.
+ * - `records`: protocol clients that call the replica manager and the group coordinator.
+ * - `kafka`: clients of the Kafka listener.
+ * - `clients`: production clients.
+ */
+export const profiles = ['metadata', 'records', 'kafka', 'clients'] as const;
+export type Profile = (typeof profiles)[number];
+
+/** Its length is a prime, because the size of the cluster and the trials also depend on remainders of the seed. */
+const ROTATION: readonly Profile[] = [
+  'metadata',
+  'kafka',
+  'records',
+  'clients',
+  'kafka',
+  'records',
+  'kafka',
+  'records',
+  'clients',
+  'kafka',
+  'records',
+];
+
+export const profileOf = (seed: number): Profile => ROTATION[seed % ROTATION.length]!;
+
+/** Throws RangeError if there is no such profile. */
+export function profileNamed(name: string): Profile {
+  const known = profiles.find((each) => each === name);
+  if (known !== undefined) return known;
+  throw new RangeError(`--profile must be one of ${profiles.join(', ')}, but is "${name}"`);
+}
+
+/** The faults of a run. Those of profiles other than `metadata` are more frequent and shorter. */
+export function drawProfileSchedule(prng: SimPrng, profile: Profile): Schedule {
+  if (profile === 'metadata') {
+    const durationMs = 2_500 + prng.below(4_000);
+    return drawSchedule(prng, 4 + prng.below(24), durationMs);
+  }
+  const durationMs = profile === 'clients' ? 5_000 + prng.below(4_000) : 8_000 + prng.below(8_000);
+  // Some faults, such as the loss of a disk, strike only a healthy cluster, so some runs have few faults per second.
+  const schedule = drawSchedule(prng, Math.round((durationMs / 1_000) * prng.pick([5, 9, 13])), durationMs);
+  return {
+    ...schedule,
+    faults: schedule.faults.map((fault) => ({ ...fault, forMs: Math.ceil(0.4 * fault.forMs) })),
+  };
+}
+
+/** Changes the workloads, which are those of `metadata`, for the profile. */
+export function withProfile(loads: Loads, profile: Profile, prng: SimPrng): Loads {
+  if (profile === 'metadata') return loads;
+  const quiet: Loads = {
+    ...loads,
+    commands: { ...loads.commands, clients: 1, pauseMs: 300 + prng.below(600), topicReplicas: 1 },
+    upkeep: loads.upkeep && { ...loads.upkeep, pauseMs: 2 * loads.upkeep.pauseMs, compresses: true },
+    // In a small cluster, more faults hit a replica, and fewer nodes are idle.
+    nodes: prng.chance(6) ? undefined : { voters: 3, observers: 1 },
+    isLean: !prng.chance(10),
+    hasBacklogTrial: true,
+  };
+  if (profile === 'clients') return { ...quiet, clients: loads.clients && { ...loads.clients, burst: 6 } };
+  const batchRecords = prng.pick([4, 16, 32]);
+  const groups = { ...loads.groups, groups: prng.below(2), pauseMs: 30 + prng.below(40) };
+  const partitions = 2 + prng.below(3);
+  if (profile === 'records') {
+    const turn = { ...loads.records.turn, workMs: 3 * loads.records.turn.workMs };
+    return {
+      ...quiet,
+      groups,
+      records: { ...loads.records, partitions, turn, batchRecords, compresses: prng.chance(2) },
+    };
+  }
+  // Kafka's clients write and read the record topic, and do not expect deletions.
+  const records = {
+    ...loads.records,
+    partitions,
+    producersPerPartition: 0,
+    weakPartitions: 0,
+    pauseMs: 1_000,
+    deletePauseMs: undefined,
+  };
+  return { ...quiet, groups, records, clients: undefined, kafka: drawKafka(prng, batchRecords) };
+}
+
+function drawKafka(prng: SimPrng, batchRecords: number): KafkaLoadOptions {
+  return {
+    producers: 1 + prng.below(2),
+    pauseMs: 30 + prng.below(90),
+    batchRecords,
+    newTopics: prng.below(4),
+    consumers: Array.from({ length: prng.chance(4) ? 2 : 1 }, () => drawFetch(prng)),
+    transactors: prng.pick([0, 0, 1, 2]),
+    faultPauseMs: prng.pick([undefined, 200, 800]),
+  };
+}
+
+function drawFetch(prng: SimPrng): FetchOptions {
+  return {
+    hasSessions: !prng.chance(4),
+    minBytes: prng.pick([1, 1, 400]),
+    maxBytes: prng.pick([200, 1_000, 50_000]),
+    partitionMaxBytes: prng.pick([200, 1_000, 50_000]),
+    pauseMs: prng.pick([0, 30, 150]),
+  };
+}
