@@ -112,6 +112,10 @@ export async function deleteRecords(
     const message = `records of ${partition.topic} can only be removed by compaction`;
     return { ...named(partition), logStartOffset: -1, failure: failure('INVALID_TOPIC_EXCEPTION', message) };
   }
+  if (partition.settings.log.cleanupPolicy === 'compact') {
+    const message = `${partition.topic} has cleanup.policy=compact, which keeps the last record of each key: delete a key with a tombstone, or set cleanup.policy=compact,delete, which also applies retention.ms`;
+    return { ...named(partition), logStartOffset: -1, failure: failure('POLICY_VIOLATION', message) };
+  }
   const leading = partition.leading!;
   const { log, highWatermark } = partition;
   const wanted = request.beforeOffset ?? leading.epochStartOffset;

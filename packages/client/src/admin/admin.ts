@@ -414,7 +414,7 @@ export class Admin {
 
   /**
    * Deletes records by raising the log start offsets on all in-sync replicas. Throws the first error. After REQUEST_TIMED_OUT, the
-   * records are deleted on the leader, but may reappear after a leader change.
+   * records are deleted on the leader, but may reappear after a leader change. Topics with `cleanup.policy=compact` fail with POLICY_VIOLATION.
    */
   async deleteRecords(targets: readonly RecordsToDelete[]): Promise<readonly DeletedRecords[]> {
     // Look up the end offsets once, so that a retry does not delete records that were appended in the meantime.

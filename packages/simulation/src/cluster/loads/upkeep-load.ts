@@ -35,7 +35,9 @@ const NO_LIMIT_TEXT = '9223372036854775807';
 /** The dirty ratio never exceeds 1, so only max.compaction.lag.ms triggers compaction. */
 const overrides: Readonly<Record<string, ReadonlyMap<string, string>>> = {
   [COMPACTED]: new Map([
-    ['cleanup.policy', 'compact'],
+    // DeleteRecords requires the policy `delete`.
+    ['cleanup.policy', 'compact,delete'],
+    ['retention.ms', '-1'],
     ['delete.retention.ms', NO_LIMIT_TEXT],
     ['max.compaction.lag.ms', '1500'],
     ['min.cleanable.dirty.ratio', '1'],
