@@ -5,7 +5,7 @@
 // Contract: the cost depends on the number of changes, not of partitions, except once when a session is lost. At most `windowBytes` plus
 // one read of the leader wait here to be appended.
 
-import type { BrokerEpoch, Offset } from '@tidemark/core';
+import { invariant, type BrokerEpoch, type Offset } from '@tidemark/core';
 import type { AskedPosition } from './partition-follower.ts';
 import {
   MAX_MESSAGE_ENTRIES,
@@ -96,6 +96,10 @@ export class FollowerSession<P> {
     const { fetchOffset, lastFetchedEpoch, leaderEpoch } = position;
     const subscription = { ...where, leaderEpoch, fetchOffset, lastFetchedEpoch, slot: this.#nextSlot++ };
     const { acknowledgeableEnd: acknowledged, logStartOffset: logStart } = where;
+    invariant(acknowledged <= fetchOffset, 'a follower acknowledges only what it has', {
+      acknowledged,
+      fetchOffset,
+    });
     const slot = { partition, asked: position, subscription, isSent: false, acknowledged, logStart };
     this.#slots.set(subscription.slot, slot);
     this.#byPartition.set(partition, slot);
@@ -127,6 +131,10 @@ export class FollowerSession<P> {
 
   /** Called when `bytes` of received batches were appended or discarded. Allows the leader to send the same amount again. */
   consumed(bytes: number): void {
+    invariant(bytes <= this.#waitingBytes, 'received bytes are consumed once', {
+      bytes,
+      waitingBytes: this.#waitingBytes,
+    });
     this.#waitingBytes -= bytes;
   }
 
@@ -206,6 +214,7 @@ export class FollowerSession<P> {
   #drop(slot: Slot<P>): void {
     this.#slots.delete(slot.subscription.slot);
     this.#byPartition.delete(slot.partition);
+    invariant(this.#slots.size === this.#byPartition.size, 'each followed partition has one slot');
     this.#fresh.delete(slot);
     this.#acknowledged.delete(slot);
     this.#logStarts.delete(slot);

@@ -5,7 +5,15 @@
 // ISR, and the high watermark waits for all of it. A definite rejection ends the proposal. After a timeout or a lost response, the same
 // proposal is sent again. If an error shows that the controller has a newer state, the leader waits for the metadata.
 
-import type { BrokerEpoch, BrokerId, ErrorName, Failure, LeaderEpoch, PartitionEpoch } from '@tidemark/core';
+import {
+  invariant,
+  type BrokerEpoch,
+  type BrokerId,
+  type ErrorName,
+  type Failure,
+  type LeaderEpoch,
+  type PartitionEpoch,
+} from '@tidemark/core';
 import type { PartitionView } from './partition-view.ts';
 
 export interface ProposedMember {
@@ -114,6 +122,8 @@ export class IsrState {
   }
 
   propose(newIsr: readonly ProposedMember[], leaderEpoch: LeaderEpoch): void {
+    // The members of the earlier one would no longer hold back the high watermark, although the controller may still accept it.
+    invariant(this.#pending === undefined, 'one ISR change is proposed at a time', { leaderEpoch });
     const proposal: IsrProposal = { newIsr, leaderEpoch, partitionEpoch: this.#partitionEpoch };
     this.#pending = { proposal, sendAtMs: -Infinity };
   }

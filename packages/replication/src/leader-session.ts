@@ -4,7 +4,7 @@
 // Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each partition gets one read per
 // turn. A read returns at least one batch, so the credit can be exceeded by the reads in progress, but not by more.
 
-import type { BrokerEpoch, LeaderEpoch, Offset } from '@tidemark/core';
+import { invariant, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   compareSessions,
   MAX_MESSAGE_ENTRIES,
@@ -184,6 +184,11 @@ export class LeaderSession<P> {
     const slot = this.#byPartition.get(partition);
     const session = this.#session;
     if (slot === undefined || session === undefined) return;
+    invariant(
+      standing.highWatermark >= slot.standing.highWatermark,
+      'the high watermark of a leader never decreases',
+      { from: slot.standing.highWatermark, to: standing.highWatermark },
+    );
     slot.standing = standing;
     const isStarted = standing.logStartOffset > slot.toldLogStart;
     if (isStarted || standing.highWatermark > slot.toldHighWatermark) session.moved.add(slot);
@@ -204,6 +209,7 @@ export class LeaderSession<P> {
     const slot = firstOf(session.waiting, mayRead);
     if (slot === undefined) return undefined;
     session.waiting.delete(slot);
+    invariant(slot.state === 'waiting', 'a partition has one read at a time', { state: slot.state });
     slot.state = 'reading';
     const { partition, number, nextOffset: offset } = slot;
     const order = {
@@ -227,6 +233,10 @@ export class LeaderSession<P> {
     const { session, slot } = found;
     slot.state = 'resting';
     if (bytes.length === 0) return;
+    invariant(endOffset > order.offset, 'batches end above the offset of their read', {
+      offset: order.offset,
+      endOffset,
+    });
     const { highWatermark, logStartOffset } = slot.standing;
     session.outbox.push({
       slot: slot.number,
@@ -362,6 +372,7 @@ export class LeaderSession<P> {
     this.#orders.delete(order);
     if (session === undefined) return undefined;
     session.reservedBytes -= order.maxBytes;
+    invariant(session.reservedBytes >= 0, 'a read releases the credit that it has reserved');
     const slot = session === this.#session ? session.slots.get(order.slot) : undefined;
     return slot === undefined ? undefined : { session, slot };
   }

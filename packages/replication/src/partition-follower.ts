@@ -6,7 +6,7 @@
 // nothing is fetched or appended before. The high watermark never exceeds the durably replicated records. It only decreases if records
 // below it are truncated, which the step indicates.
 
-import type { ErrorName, Failure, LeaderEpoch, Offset } from '@tidemark/core';
+import { invariant, type ErrorName, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import type { Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
 import type { FollowerLog } from './partition-view.ts';
 import { truncationPoint } from './truncation-point.ts';
@@ -112,6 +112,7 @@ export class PartitionFollower {
 
   /** Returns the first step. No truncation of an earlier epoch may be in progress. */
   begin(log: FollowerLog): FollowerStep {
+    invariant(this.#state.type === 'idle', 'a follower begins once', { state: this.#state.type });
     // If this replica led an epoch without appending anything, no log contains that epoch. Batches from the leader could have an older one,
     // so remove it first (rule 2).
     const { nextOffset, latestEpoch } = log;
@@ -183,6 +184,10 @@ export class PartitionFollower {
   truncated(log: FollowerLog): FollowerStep {
     if (this.#state.type !== 'truncating') return NOTHING;
     const { logStartOffset, nextOffset } = log;
+    invariant(logStartOffset <= nextOffset, 'a log does not end before its start', {
+      logStartOffset,
+      nextOffset,
+    });
     // Records that the leader has deleted were committed.
     if (logStartOffset > this.#highWatermark) this.#highWatermark = logStartOffset;
     if (nextOffset < this.#highWatermark) this.#highWatermark = nextOffset;
@@ -248,12 +253,18 @@ export class PartitionFollower {
 
   /** Lower the high watermark before the truncation, because a checkpoint may save it in between. */
   #begins(to: Offset): void {
+    invariant(this.#state.type !== 'truncating', 'one truncation runs at a time', { to });
     this.#state = { type: 'truncating', to };
     this.#leader = undefined;
     if (to < this.#highWatermark) this.#highWatermark = to;
   }
 
   #ask(log: FollowerLog): FollowerStep {
+    const highWatermark = this.#highWatermark;
+    invariant(highWatermark <= log.nextOffset, 'a follower has all records below its high watermark', {
+      highWatermark,
+      nextOffset: log.nextOffset,
+    });
     const attempt = ++this.#attempts;
     const { leaderEpoch } = this;
     const position = {

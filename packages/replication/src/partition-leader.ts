@@ -94,6 +94,12 @@ export class PartitionLeader {
 
   constructor(options: PartitionLeaderOptions) {
     const { self, view, brokers, epochStartOffset, acknowledgeableEndOffset, highWatermark, nowMs } = options;
+    invariant(view.replicas.includes(self), 'the leader is a replica', { self, replicas: view.replicas });
+    invariant(
+      options.logStartOffset <= epochStartOffset && acknowledgeableEndOffset <= epochStartOffset,
+      'a leadership begins at the end of the log',
+      { logStartOffset: options.logStartOffset, acknowledgeableEndOffset, epochStartOffset },
+    );
     this.#self = self;
     this.#brokerEpoch = options.brokerEpoch;
     this.leaderEpoch = view.leaderEpoch;
@@ -183,6 +189,8 @@ export class PartitionLeader {
 
   /** Called when records below `offset` were deleted here on request. Replicas that still have them can no longer join the ISR. */
   deletedBefore(offset: Offset): void {
+    const highWatermark = this.#highWatermark;
+    invariant(offset <= highWatermark, 'only committed records are deleted', { offset, highWatermark });
     if (offset > this.#deletedBefore) this.#deletedBefore = offset;
   }
 
@@ -352,6 +360,7 @@ export class PartitionLeader {
       if (!follower.isActive) return;
       members.push({ brokerId: id, brokerEpoch: registeredEpoch as BrokerEpoch });
     }
+    invariant(this.#isr.isCommitted(this.#self), 'the leader is in sync', { isr: this.#isr.committed });
     if (isChanged) this.#isr.propose(members, this.leaderEpoch);
   }
 
@@ -379,6 +388,8 @@ export class PartitionLeader {
       if (isInSync || this.#isWaitedFor(follower, nowMs)) end = acknowledgedOffset;
     }
     if (end <= this.#highWatermark) return false;
+    const logEndOffset = this.#logEndOffset;
+    invariant(end <= logEndOffset, 'only written records are committed', { end, logEndOffset });
     this.#highWatermark = end as Offset;
     return true;
   }

@@ -1,11 +1,13 @@
 // The end of a transaction in two steps. First the decision: PrepareCommit or PrepareAbort, with the epoch that the markers in the partitions
 // carry. When all markers are written: CompleteCommit or CompleteAbort. A transaction without partitions needs no markers.
 
-import type { ProducerEpoch, ProducerId, ShardTime } from '@tidemark/core';
+import { invariant, type ProducerEpoch, type ProducerId, type ShardTime } from '@tidemark/core';
 import { NO_PARTITIONS } from './transaction-partitions.ts';
 import type { Producer } from './transaction-request.ts';
 import {
+  isDecided,
   isIdle,
+  isOpen,
   NO_PRODUCER_EPOCH,
   NO_PRODUCER_ID,
   type ClientTransactionVersion,
@@ -24,6 +26,8 @@ interface End {
 /** Decides the outcome. With transaction version 2, the epoch rises. */
 export function decided(current: Transaction, end: End, { timestampMs }: ShardTime): Transaction {
   const { commit, clientVersion, nextProducerId } = end;
+  invariant(!isDecided(current), 'the outcome of a transaction is decided once', { state: current.state });
+  invariant(!commit || isOpen(current), 'only an open transaction is committed', { state: current.state });
   const epochs = clientVersion === 2 ? raised(current) : {};
   const ending: Transaction = {
     ...current,
@@ -48,7 +52,8 @@ export function abortedByCoordinator(current: Transaction, isOwn: boolean, time:
 
 /** The state when all markers are written. */
 export function completed(ending: Transaction, timestampMs: number): Transaction {
-  const { nextProducerId, producerId } = ending;
+  const { nextProducerId, producerId, state } = ending;
+  invariant(isDecided(ending), 'a transaction is decided before it is complete', { producerId, state });
   const producer =
     nextProducerId === NO_PRODUCER_ID
       ? {}
@@ -61,7 +66,7 @@ export function completed(ending: Transaction, timestampMs: number): Transaction
   return {
     ...ending,
     ...producer,
-    state: ending.state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort',
+    state: state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort',
     partitions: NO_PARTITIONS,
     updateTimestampMs: timestampMs,
   };

@@ -23,6 +23,7 @@ import { abortedByCoordinator } from './outcome.ts';
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './record-codec.ts';
 import type { TransactionReply, TransactionRequest } from './transaction-request.ts';
 import { isDecided, isIdle, isOpen, type Transaction, type TransactionalId } from './transaction.ts';
+import { assertTransition } from './transition.ts';
 
 export interface TransactionTypes {
   readonly request: TransactionRequest;
@@ -93,7 +94,10 @@ export class TransactionShard implements Shard<TransactionTypes> {
   replay({ transactionalId, value }: TransactionRecord, offset: number): void {
     this.#transactions.set(offset, transactionalId, STATE, value);
     const isNew = this.#serving === 'active' && value !== undefined && isDecided(value);
-    if (isNew) this.#decided.push({ transactionalId, offset });
+    if (!isNew) return;
+    const last = this.#decided.at(-1)?.offset ?? -1;
+    invariant(offset > last, 'decisions are replayed in the order of their offsets', { offset, last });
+    this.#decided.push({ transactionalId, offset });
   }
 
   committed(highWatermark: number): TransactionOutput {
@@ -146,6 +150,7 @@ export class TransactionShard implements Shard<TransactionTypes> {
     }
     const { next, response } = decide(current, request, { time, ...this.#settings });
     if (next !== undefined) {
+      assertTransition(current, next);
       // Otherwise the deadline stays, even if the wall clock has changed.
       if (next.state !== current?.state) this.#expectEnd(transactionalId, next, time);
       return this.#answered(request, response, next);
@@ -271,7 +276,9 @@ export class TransactionShard implements Shard<TransactionTypes> {
   #abortOverdue(transactionalId: TransactionalId, current: Transaction, time: ShardTime): Transaction {
     this.#deadlines.set(transactionalId, Infinity);
     if (current.state === 'Prepared') this.#events.onGivenUp({ transactionalId, transaction: current });
-    return abortedByCoordinator(current, true, time);
+    const aborted = abortedByCoordinator(current, true, time);
+    assertTransition(current, aborted);
+    return aborted;
   }
 
   #refusal(transactionalId: TransactionalId): Failure | undefined {
