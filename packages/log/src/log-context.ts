@@ -7,6 +7,7 @@ import type { Codecs } from '@tidemark/record';
 import type { LogConfig } from './log-config.ts';
 import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
+import type { Purges } from './compaction/purges.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { ProducerState } from './producer/producer-state.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
@@ -92,6 +93,7 @@ export interface LogState {
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
   readonly tail: TailCache;
+  readonly purges: Purges;
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
   truncations: number;
   /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */

@@ -15,8 +15,9 @@ import {
 } from '@tidemark/core';
 import { Admission } from './append/admission.ts';
 import { Appender, type AppendBatch, type AppendOptions, type AppendResult } from './append/appender.ts';
-import { cleanablePart, type CleanablePart } from './compaction/cleanable-part.ts';
+import { cleanablePart, firstDirtyOf, type CleanablePart } from './compaction/cleanable-part.ts';
 import { LogCompaction, type CleaningReport } from './compaction/log-compaction.ts';
+import { firstGap, Purges } from './compaction/purges.ts';
 import { CommitLoop } from './append/commit-loop.ts';
 import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
 import { storageError } from './disk/disk-failure.ts';
@@ -24,7 +25,7 @@ import { closedLog, type LogContext, type LogState } from './log-context.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
 import { LogFiles } from './log-files.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
-import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
+import { LogReader, type ReadBatches, type ReadOptions, type ReadResult } from './read/log-reader.ts';
 import { LogRetention } from './retention/log-retention.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
@@ -101,6 +102,7 @@ export class PartitionLog {
     const state: LogState = {
       ...log,
       ...ends,
+      purges: new Purges(endOffset),
       durableStartOffset: logStartOffset,
       truncations: 0,
       cutting: undefined,
@@ -434,6 +436,31 @@ export class PartitionLog {
       if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#rollIdle();
       return this.#retention.run(nowMs, limit, () => this.#queue.revertible);
     });
+  }
+
+  /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */
+  get firstDirtyOffset(): Offset {
+    return firstDirtyOf(this.#context, this.#state) as Offset;
+  }
+
+  /** Compaction has removed no tombstone and no transaction marker at or above this offset. A gap below it may have contained one. */
+  get purgeOffset(): Offset {
+    return this.#state.purges.offset as Offset;
+  }
+
+  /** Rises whenever the cleaner of this log removes tombstones or transaction markers. */
+  get purgeCount(): number {
+    return this.#state.purges.count;
+  }
+
+  /** From now on, tombstones and transaction markers stay for `delayMs()` after `delete.retention.ms`. `NO_LIMIT` keeps them. */
+  delayPurges(delayMs: () => number): void {
+    this.#state.purges.delayMs = delayMs;
+  }
+
+  /** A lower bound of the first offset that compaction may have removed from a read at `offset`; Infinity if the read has no gap. */
+  firstGap({ parts }: ReadBatches, offset: Offset): number {
+    return firstGap(this.#context, this.#state, parts, offset);
   }
 
   /** Why this log is not cleaned until it is reopened; undefined if it can be cleaned. */

@@ -42,6 +42,8 @@ export interface CompactionRules {
   readonly deleteHorizonMs: number;
   /** Sets the delete horizon even without a tombstone. For the marker of a transaction whose records are gone. */
   readonly isExpiring?: boolean | undefined;
+  /** Replaces a delete horizon that the batch already has. */
+  readonly renewsHorizon?: boolean | undefined;
 }
 
 export type CompactedBatch =
@@ -77,7 +79,8 @@ export function compactBatch(batch: Uint8Array, rules: CompactionRules): Compact
   if (fault !== undefined) return fault;
   const { header, records } = walk;
   const needsHorizon = seen.hasTombstone || rules.isExpiring === true;
-  const setsHorizon = needsHorizon && !batchHasDeleteHorizon(header) && rules.deleteHorizonMs !== NO_LIMIT;
+  const keepsHorizon = batchHasDeleteHorizon(header) && rules.renewsHorizon !== true;
+  const setsHorizon = needsHorizon && !keepsHorizon && rules.deleteHorizonMs !== NO_LIMIT;
   if (kept.length === 0) return { ok: true, kept: 'none' };
   if (kept.length === 2 * seen.count && !setsHorizon) return { ok: true, kept: 'all' };
   const baseTimestamp = setsHorizon ? rules.deleteHorizonMs : header.baseTimestamp;

@@ -59,6 +59,11 @@ export interface Refused {
   readonly failure: Failure;
 }
 
+/** The follower may have missed a tombstone or a transaction marker that compaction has removed. It must delete its log. */
+export interface CopyAgain {
+  readonly type: 'copyAgain';
+}
+
 export type FetchDecision = { readonly type: 'accepted' } | Diverging | OutOfRange | Refused;
 
 const ACCEPTED: FetchDecision = { type: 'accepted' };

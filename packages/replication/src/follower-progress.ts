@@ -25,6 +25,8 @@ export class FollowerProgress {
   acknowledgedOffset = UNKNOWN;
   /** The follower has durably deleted everything below this offset; -1 if unknown. */
   logStartOffset = UNKNOWN;
+  /** `purgeCount` of the leader's log when this incarnation began to copy it into an empty log; -1 if it has records from elsewhere. */
+  copyPurgeCount = UNKNOWN;
   /** Monotonic time at which the follower last had all records of the leader. */
   #caughtUpMs: number;
   #markOffset: number;
@@ -64,6 +66,7 @@ export class FollowerProgress {
     if (this.brokerEpoch !== UNKNOWN && this.brokerEpoch !== brokerEpoch) {
       // The progress of another incarnation does not count for this one.
       this.#caughtUpMs = -Infinity;
+      this.copyPurgeCount = UNKNOWN;
       this.#mark(leaderEndOffset, nowMs);
     }
     this.brokerEpoch = brokerEpoch;

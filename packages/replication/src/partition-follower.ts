@@ -2,12 +2,12 @@
 // tracks the high watermark. Every epoch gets a new instance even if the leader stays the same (KAFKA-7164), so that the position is
 // validated again.
 //
-// Contract: every input returns the next step. The steps that take time (truncate, startAnew, startInside) end with `truncated`, and
+// Contract: every input returns the next step. The steps that take time (truncate, startAnew, startInside, copyAgain) end with `truncated`, and
 // nothing is fetched or appended before. The high watermark never exceeds the durably replicated records. It only decreases if records
 // below it are truncated, which the step indicates.
 
 import { invariant, type ErrorName, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
-import type { Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
+import type { CopyAgain, Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
 import type { FollowerLog } from './partition-view.ts';
 import { truncationPoint } from './truncation-point.ts';
 
@@ -30,7 +30,12 @@ export interface FetchedBatches extends LeaderProgress {
 }
 
 export type FetchAnswer =
-  FetchedBatches | ({ readonly type: 'progress' } & LeaderProgress) | Diverging | OutOfRange | Refused;
+  | FetchedBatches
+  | ({ readonly type: 'progress' } & LeaderProgress)
+  | CopyAgain
+  | Diverging
+  | OutOfRange
+  | Refused;
 
 /** A fetch position with a unique identity within this process. */
 export interface AskedPosition extends FetchPosition {
@@ -58,8 +63,13 @@ export type FollowerStep =
       readonly producers?: Uint8Array | undefined;
     }
   /**
-   * The log is empty and its start offset is inside the first received batch, as on the leader. Reset the log so that it begins with that
-   * batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `askAgain`.
+   * Remove everything and restart the log at offset 0. Then call `truncated`. `purged`: the leader has removed tombstones or markers that
+   * this log may lack. `diverged`: the leader lacks records for which this log has removed older ones, as after an unclean election.
+   */
+  | { readonly type: 'copyAgain'; readonly reason: 'purged' | 'diverged' }
+  /**
+   * The log is empty, and its start offset is inside the first received batch, as on the leader, or it has an open transaction. Reset the log
+   * so that it can begin with that batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `askAgain`.
    */
   | { readonly type: 'startInside'; readonly firstBatchOffset: Offset };
 
@@ -145,7 +155,9 @@ export class PartitionFollower {
         this.#leader = answer;
         return NOTHING;
       case 'diverging':
-        return this.#truncate(truncationPoint(log, answer));
+        return this.#diverged(truncationPoint(log, answer), log);
+      case 'copyAgain':
+        return this.#copyAgain('purged');
       case 'outOfRange':
         return this.#outOfRange(answer, log, nowMs);
       case 'refused':
@@ -205,10 +217,13 @@ export class PartitionFollower {
     if (!isIntact || baseOffset > nextOffset || lastEpoch > this.leaderEpoch)
       return this.#wait(nowMs, undefined);
     // DeleteRecords can move the start of the leader's log into a batch. A log that is not empty always ends at a batch boundary.
-    if (firstBatchOffset < nextOffset && log.logStartOffset === nextOffset) {
+    const isInside = firstBatchOffset < nextOffset;
+    // It can also empty a log during a transaction. The leader assumes that an empty log waits for no marker, and may have purged it.
+    const mayLackMarker = log.oldestTransaction !== undefined;
+    if (log.logStartOffset === nextOffset && (isInside || mayLackMarker)) {
       this.#state = { type: 'truncating', to: nextOffset };
       this.#leader = undefined;
-      return { type: 'startInside', firstBatchOffset };
+      return { type: 'startInside', firstBatchOffset: isInside ? firstBatchOffset : nextOffset };
     }
     this.#leader = { highWatermark, logStartOffset };
     return APPEND;
@@ -242,6 +257,15 @@ export class PartitionFollower {
     const untilMs = nowMs + this.#backoffMs;
     this.#state = { type: 'waiting', untilMs };
     return { type: 'wait', untilMs, failure: why };
+  }
+
+  #diverged(to: Offset, { logStartOffset, firstDirtyOffset }: FollowerLog): FollowerStep {
+    return logStartOffset < to && to < firstDirtyOffset ? this.#copyAgain('diverged') : this.#truncate(to);
+  }
+
+  #copyAgain(reason: 'purged' | 'diverged'): FollowerStep {
+    this.#begins(0 as Offset);
+    return { type: 'copyAgain', reason };
   }
 
   #truncate(to: Offset): FollowerStep {

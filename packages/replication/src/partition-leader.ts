@@ -90,6 +90,7 @@ export class PartitionLeader {
   #highWatermark: Offset;
   /** Records below this offset are deleted, and clients may have been told so. A replica that still has them cannot join the ISR. */
   #deletedBefore: Offset;
+  #eligible: readonly BrokerId[] = [];
   #isIsolated = false;
 
   constructor(options: PartitionLeaderOptions) {
@@ -164,7 +165,27 @@ export class PartitionLeader {
     if (decision.type !== 'accepted') return { decision, output: NOTHING };
     const { brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset } = ask;
     follower.asked(brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset, this.#logEndOffset, nowMs);
+    const isEmpty = ask.lastFetchedEpoch < 0 && fetchOffset <= logStartOffset;
+    if (isEmpty) follower.copyPurgeCount = log.purgeCount;
     return { decision, output: this.#progressed(follower, nowMs) };
+  }
+
+  /**
+   * Whether the follower, which has everything below `offset`, may need a tombstone or a transaction marker that compaction has removed from
+   * `log`. If so, it must not be sent batches across a gap below `log.purgeOffset`, and must copy the partition again instead.
+   */
+  mayMissPurges(broker: BrokerId, offset: Offset, log: LeaderLog): boolean {
+    if (offset >= log.purgeOffset) return false;
+    // All its records come from this log, which had already lost everything that the purged records ended.
+    if (this.#followers.find(({ id }) => id === broker)?.copyPurgeCount === log.purgeCount) return false;
+    // Only committed records are compacted, and a replica that can become the leader has them all. Its log must not be deleted on suspicion.
+    const mayLead = this.#isr.holdsBack(broker) || this.#eligible.includes(broker);
+    return !(mayLead && offset >= this.#highWatermark);
+  }
+
+  /** Whether a running follower is catching up. Each purge could make it start again. */
+  get hasFollowerCatchingUp(): boolean {
+    return this.#followers.some(({ id, isEligible }) => isEligible && !this.#isr.isCommitted(id));
   }
 
   /** Handles an acknowledgement. Ignored if the follower's position was not accepted or if it acknowledges more than the log contains. */
@@ -331,7 +352,8 @@ export class PartitionLeader {
   }
 
   /** Updates the list of followers and the state of their brokers. */
-  #meet({ replicas, isr }: PartitionView, brokers: BrokerLookup, nowMs: number): void {
+  #meet({ replicas, isr, elr = [] }: PartitionView, brokers: BrokerLookup, nowMs: number): void {
+    this.#eligible = elr;
     const ids = replicas.filter((id) => id !== this.#self);
     const known = this.#followers;
     if (known.length !== ids.length || !known.every(({ id }, at) => id === ids[at])) {

@@ -7,6 +7,8 @@ import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from 
 export interface PartitionView {
   readonly replicas: readonly BrokerId[];
   readonly isr: readonly BrokerId[];
+  /** Eligible leader replicas (KIP-966). Default: none. */
+  readonly elr?: readonly BrokerId[];
   readonly leaderEpoch: LeaderEpoch;
   readonly partitionEpoch: PartitionEpoch;
   readonly leaderRecoveryState: 'recovered' | 'recovering';
@@ -39,6 +41,10 @@ export interface LeaderLog {
   readonly logStartOffset: Offset;
   /** End of the written and readable data. */
   readonly logEndOffset: Offset;
+  /** Compaction has removed no tombstone and no transaction marker at or above this offset. */
+  readonly purgeOffset: Offset;
+  /** Rises whenever compaction removes some of them. */
+  readonly purgeCount: number;
   /** Undefined if the epoch is above the latest one or if no epoch is known. */
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd | undefined;
   /** The epoch of the batch that contains the offset; undefined if unknown. */
@@ -50,6 +56,10 @@ export interface FollowerLog {
   readonly logStartOffset: Offset;
   /** The offset after the last batch, including queued writes. */
   readonly nextOffset: Offset;
+  /** The end of the part that this replica has compacted; the log start offset if there is none. */
+  readonly firstDirtyOffset: Offset;
+  /** Undefined if no transaction is open. */
+  readonly oldestTransaction?: object | undefined;
   /** The epoch of the latest batch, or a later one that was assigned without records. */
   readonly latestEpoch: LeaderEpoch | undefined;
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd | undefined;

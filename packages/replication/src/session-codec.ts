@@ -23,7 +23,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import type { Diverging, OutOfRange, Refused } from './fetch-decision.ts';
+import type { CopyAgain, Diverging, OutOfRange, Refused } from './fetch-decision.ts';
 import type {
   FollowerMessage,
   LeaderMessage,
@@ -74,6 +74,15 @@ const outOfRangeCodec = struct<Omit<OutOfRange, 'type' | 'producers'>>({
 });
 const refusedCodec = struct<Omit<Refused, 'type'>>({ failure: failureCodec });
 
+/** `copyAgain` is sent as a divergence at offset 0 in an epoch that no log has. Followers of every version delete their log for it. */
+const DIVERGED_AT_START = { epoch: MAX_INT32 as LeaderEpoch, endOffset: 0 as Offset };
+
+function readDiverging(reader: FieldReader): CopyAgain | Diverging {
+  const diverging = divergingCodec.read(reader);
+  const isCopyAgain = diverging.epoch === DIVERGED_AT_START.epoch && diverging.endOffset === 0;
+  return isCopyAgain ? { type: 'copyAgain' } : { type: 'diverging', ...diverging };
+}
+
 const answer: FieldCodec<SlotAnswer> = {
   write: (writer, value) => {
     switch (value.type) {
@@ -90,6 +99,10 @@ const answer: FieldCodec<SlotAnswer> = {
       case 'diverging':
         writer.byte(3);
         divergingCodec.write(writer, value);
+        break;
+      case 'copyAgain':
+        writer.byte(3);
+        divergingCodec.write(writer, DIVERGED_AT_START);
         break;
       case 'outOfRange':
         writer.byte(value.producers === undefined ? 4 : 6);
@@ -111,7 +124,7 @@ const answer: FieldCodec<SlotAnswer> = {
       case 2:
         return readProgress(reader);
       case 3:
-        return { type: 'diverging', ...divergingCodec.read(reader) };
+        return readDiverging(reader);
       case 4:
         return { type: 'outOfRange', ...outOfRangeCodec.read(reader) };
       case 5:

@@ -5,7 +5,7 @@
 // epoch, the follower uses a new slot. Late responses for the old slot are thereby recognized.
 
 import type { BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId } from '@tidemark/core';
-import type { Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
+import type { CopyAgain, Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
 
 /** Sessions of a broker are ordered by broker epoch, then by number. */
 export interface SessionId {
@@ -66,7 +66,7 @@ export interface SlotProgress {
 }
 
 /** Ends the slot on both sides. */
-export type SlotEnd = Diverging | OutOfRange | Refused;
+export type SlotEnd = CopyAgain | Diverging | OutOfRange | Refused;
 
 export type SlotAnswer = SlotBatches | SlotProgress | SlotEnd;
 

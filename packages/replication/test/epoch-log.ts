@@ -12,6 +12,9 @@ export interface EpochRecord {
 export class EpochLog implements LeaderLog, FollowerLog {
   records: EpochRecord[] = [];
   start = 0;
+  purgeOffset = 0 as Offset;
+  purgeCount = 0;
+  firstDirtyOffset = 0 as Offset;
   #epochs: { epoch: number; start: number }[] = [];
 
   get logStartOffset(): Offset {

@@ -32,7 +32,11 @@ const answer: fc.Arbitrary<SlotAnswer> = fc.oneof(
     bytes,
   }),
   fc.record({ type: fc.constant('progress' as const), highWatermark: offset, logStartOffset: offset }),
-  fc.record({ type: fc.constant('diverging' as const), epoch, endOffset: offset }),
+  fc
+    .record({ type: fc.constant('diverging' as const), epoch, endOffset: offset })
+    // That epoch is reserved for `copyAgain`.
+    .filter((diverging) => diverging.epoch < 2 ** 31 - 1),
+  fc.constant({ type: 'copyAgain' as const }),
   fc.record(
     {
       type: fc.constant('outOfRange' as const),
@@ -88,6 +92,19 @@ describe('encoded fetch session messages', () => {
           message: before,
         });
       }),
+    );
+  });
+
+  it('send copyAgain as a divergence at offset 0, which the first version understands', () => {
+    const encode = (end: SlotAnswer): Uint8Array =>
+      encodeSessionMessage({
+        type: 'leader',
+        session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
+        sequence: 0,
+        answers: [{ slot: 1, answer: end }],
+      });
+    expect(encode({ type: 'copyAgain' })).to.deep.equal(
+      encode({ type: 'diverging', epoch: (2 ** 31 - 1) as LeaderEpoch, endOffset: 0 as Offset }),
     );
   });
 

@@ -15,6 +15,7 @@ import {
   failure,
   invariant,
   isThrottledReplica,
+  NO_LIMIT,
   partitionName,
   type BrokerId,
   type Failure,
@@ -92,6 +93,7 @@ export class Partition implements Watchable {
     this.log = log;
     this.#settings = settings;
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
+    log.delayPurges(() => this.#purgeDelayMs);
     this.#change();
   }
 
@@ -337,6 +339,17 @@ export class Partition implements Watchable {
       case 'follower':
         return { role: 'follower', leader: role.leader, state: role.state, refusal: role.refusal };
     }
+  }
+
+  /**
+   * How long the cleaner keeps tombstones and transaction markers for other replicas. It only cleans committed records, which all in-sync
+   * replicas have. Followers wait, too, because they can become the leader. If the metadata is outdated or the time runs out, the replica that
+   * has missed them copies the partition again.
+   */
+  get #purgeDelayMs(): number {
+    const { inSyncReplicas } = this;
+    if (this.#image.replicas.every((id) => inSyncReplicas.includes(id))) return 0;
+    return this.leading?.hasFollowerCatchingUp === true ? NO_LIMIT : this.#context.settings.purgeWaitMs;
   }
 
   get #leaderSettings(): LeaderSettings {

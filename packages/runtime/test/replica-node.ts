@@ -39,6 +39,7 @@ import {
   type PartitionAddress,
   type ProduceOutcome,
   type ReplicaLimits,
+  type ReplicaManagerOptions,
   type ReplicationSettings,
 } from '@tidemark/runtime';
 import { SimClock, SimDisk, SimNetwork, SimPrng } from '@tidemark/simulation';
@@ -66,6 +67,7 @@ export const REPLICATION: ReplicationSettings = {
   windowBytes: 16 * MIB,
   keepAliveMs: 500,
   backoffMs: 1_000,
+  purgeWaitMs: 7 * 86_400_000,
   requestTimeoutMs: 2_000,
 };
 
@@ -85,13 +87,22 @@ export interface TopicPlan {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+/** For a node that is one of several. */
+export interface NodePlace {
+  readonly self: BrokerId;
+  readonly clock: SimClock;
+  readonly network: SimNetwork;
+  readonly overrides: () => Partial<ReplicaManagerOptions>;
+}
+
 export class ReplicaNode {
-  readonly clock = new SimClock({ wallMs: 1_800_000_000_000 });
-  disk = new SimDisk({ clock: this.clock });
+  readonly clock: SimClock;
+  disk: SimDisk;
   readonly errors: string[] = [];
   /** Commands submitted to the controller. It rejects all of them, except offline replica reports if `takesReports` is set. */
   readonly submitted: ControllerCommand[] = [];
-  readonly #network = new SimNetwork({ clock: this.clock, prng: new SimPrng(1) });
+  readonly #network: SimNetwork;
+  readonly #place: NodePlace | undefined;
   #joined: Network | undefined;
   isIsolated = false;
   takesReports = false;
@@ -105,6 +116,13 @@ export class ReplicaNode {
   readonly #listeners = new Set<(image: MetadataImage, previous: MetadataImage) => void>();
   #folder: LogFolder | undefined;
   #replicas: ReplicaManager | undefined;
+
+  constructor(place?: NodePlace) {
+    this.#place = place;
+    this.clock = place?.clock ?? new SimClock({ wallMs: 1_800_000_000_000 });
+    this.disk = new SimDisk({ clock: this.clock });
+    this.#network = place?.network ?? new SimNetwork({ clock: this.clock, prng: new SimPrng(1) });
+  }
 
   /** Hook for subclasses that follow leaderships. */
   protected beforeStart(): void {
@@ -124,6 +142,7 @@ export class ReplicaNode {
   /** Opens the log folder and the partitions assigned to this node. */
   async open(): Promise<void> {
     const { clock, disk } = this;
+    const self = this.#place?.self ?? SELF;
     const opening = async (): Promise<void> => {
       const onOffline = (cause: unknown): void => {
         if (!this.isDead) throw cause;
@@ -137,10 +156,10 @@ export class ReplicaNode {
       });
       this.#folder = folder;
       this.#replicas = new ReplicaManager({
-        self: SELF,
+        self,
         brokerEpoch: 1 as BrokerEpoch,
         clock,
-        peers: new PeerRouter((this.#joined = this.#network.join(SELF as number as NodeId))).channel(
+        peers: new PeerRouter((this.#joined = this.#network.join(self as number as NodeId))).channel(
           peerChannels.replica,
         ),
         replication: REPLICATION,
@@ -162,6 +181,7 @@ export class ReplicaNode {
         limits,
         intervals: { retentionMs: 300_000, cleanMs: 15_000, checkpointMs: 60_000, highWatermarkMs: 5_000 },
         onError: (cause, doing) => this.errors.push(`${doing}: ${String(cause)}`),
+        ...this.#place?.overrides(),
       });
       this.beforeStart();
       await this.#replicas.start();

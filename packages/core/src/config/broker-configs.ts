@@ -157,6 +157,11 @@ const logSpecs = {
     unit: 'ms',
     doc: 'How long the cleaner waits before it checks again if there is nothing to clean.',
   }),
+  'log.cleaner.replica.wait.ms': long(7 * DAY_MS, {
+    own: true,
+    unit: 'ms',
+    doc: 'How much longer than `delete.retention.ms` to keep tombstones and transaction markers while a replica of their partition is down. A replica that has missed one of them copies the partition again when it returns.',
+  }),
   'log.cleaner.min.cleanable.ratio': double(0.5, {
     min: 0,
     max: 1,

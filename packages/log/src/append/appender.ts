@@ -158,7 +158,10 @@ export class Appender {
         rewriteMaxTimestamp(bytes, batch.at, maxTimestamp);
       }
       segment.touch(nowMs);
-      segment.account(lastOffset, maxTimestamp, sizeBytes, batchRecordCount(bytes, batch.at));
+      const recordCount = batchRecordCount(bytes, batch.at);
+      segment.account(lastOffset, maxTimestamp, sizeBytes, recordCount);
+      const hasGap = batchBase > state.nextOffset || recordCount <= batch.lastOffsetDelta;
+      if (hasGap && !isLeader) state.purges.copiedGap(lastOffset + 1);
       const epochStart = Math.max(batchBase, state.logStartOffset);
       epochs.assign(isLeader ? options.leaderEpoch : batch.partitionLeaderEpoch, epochStart);
       producers.advance(batchBase, lastOffset + 1);

@@ -70,7 +70,7 @@ export async function cleanablePart(
 }
 
 /** An impossible checkpoint (the log was recreated, or the file comes from a backup) makes the whole log dirty, which is always safe. */
-function firstDirtyOf(context: LogContext, state: LogState): number {
+export function firstDirtyOf(context: LogContext, state: LogState): number {
   const { logStartOffset, nextOffset, name } = state;
   const saved = context.firstDirtyOffset(name) ?? 0;
   return saved > nextOffset ? logStartOffset : Math.max(saved, logStartOffset);

@@ -3,7 +3,8 @@
 //
 // Contract:
 // - Offsets and order do not change. The last value of each key is kept.
-// - A tombstone is kept until its delete horizon has passed.
+// - A tombstone is kept until its delete horizon has passed, and then for as long as other replicas may need it (`Purges.delayMs`). The same
+//   applies to a marker.
 // - Records of aborted transactions are removed. A marker is kept while batches of its transaction are left, and for `delete.retention.ms`
 //   after that, so that a reader that has read some of them also reads the marker.
 // - The last batch of each producer and the last batch of the cleaned part are kept, possibly without records. Without the latter, a
@@ -40,8 +41,8 @@ export interface CleaningHost {
   readonly state: LogState;
   /** False once the log was closed, truncated or changed otherwise. The pass then stops, and segments that were already replaced stay. */
   isWanted(): boolean;
-  /** Replaces the old segments. Returns false if they no longer exist. */
-  swap(old: readonly Segment[], cleaned: Segment): Promise<boolean>;
+  /** Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `Purges.purged`. */
+  swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean>;
 }
 
 export interface CleaningResult {
@@ -67,6 +68,8 @@ export class CleaningPass {
   readonly #transactions = new CleanedTransactions();
   /** The map contains all records of the dirty part below this offset. */
   #mappedEnd: number;
+  /** End of the last batch of the current group from which a tombstone or marker was removed; undefined if there is none. */
+  #purgedEnd: number | undefined;
 
   constructor(host: CleaningHost, part: CleanablePart, nowMs: number) {
     const { context } = host;
@@ -170,6 +173,7 @@ export class CleaningPass {
     const group = grouped.map(({ segment }) => segment);
     const cleaned = await CleanedSegment.begin(this.#context, this.#state, group);
     let isSynced = false;
+    this.#purgedEnd = undefined;
     try {
       let isChanged = group.length > 1;
       for (const { segment, endOffset } of grouped) {
@@ -185,7 +189,7 @@ export class CleaningPass {
       await cleaned.finish();
       isSynced = true;
       const { segment } = cleaned;
-      return (await this.#host.swap(group, segment)) ? [segment] : undefined;
+      return (await this.#host.swap(group, segment, this.#purgedEnd)) ? [segment] : undefined;
     } finally {
       if (!isSynced) await cleaned.abandon();
     }
@@ -208,16 +212,20 @@ export class CleaningPass {
     // tombstones are not removed yet.
     if (header.lastOffset >= this.#mappedEnd) return batch;
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
-    const isPastHorizon =
-      deleteRetentionMs !== NO_LIMIT && batchHasDeleteHorizon(header) && this.#nowMs >= header.baseTimestamp;
+    // A horizon in the dirty part was copied from a leader. This log still has the deleted values, and their readers need the tombstone.
+    const isDirty = header.lastOffset >= this.#part.firstDirtyOffset;
+    const mayPurge = !isDirty && this.#mayPurge(header);
     const compacted = compactBatch(batch, {
       ...this.#recordRules(),
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
+      renewsHorizon: isDirty,
       isKept: ({ bytes, keyAt, keyLength, offset, isTombstone }) => {
         if (keyLength < 0) return false;
         if (!this.#keys.takes(keyLength)) return true;
-        if (isTombstone && isPastHorizon) return false;
-        return offset >= this.#keys.get(bytes, keyAt, keyLength);
+        if (offset < this.#keys.get(bytes, keyAt, keyLength)) return false;
+        if (!isTombstone || !mayPurge) return true;
+        this.#purgedEnd = header.lastOffset + 1;
+        return false;
       },
     });
     if (!compacted.ok) throw TidemarkError.from(compacted);
@@ -246,7 +254,9 @@ export class CleaningPass {
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
     if (deleteRetentionMs === NO_LIMIT) return batch;
     if (batchHasDeleteHorizon(header)) {
-      return this.#nowMs < header.baseTimestamp ? batch : this.#withoutRecords(batch, header);
+      if (!this.#mayPurge(header)) return batch;
+      this.#purgedEnd = header.lastOffset + 1;
+      return this.#withoutRecords(batch, header);
     }
     const expiring = compactBatch(batch, {
       ...this.#recordRules(),
@@ -256,6 +266,13 @@ export class CleaningPass {
     });
     if (!expiring.ok) throw TidemarkError.from(expiring);
     return expiring.kept === 'some' ? expiring.bytes : batch;
+  }
+
+  /** Whether neither readers nor other replicas need the tombstones or the marker of this batch any more. */
+  #mayPurge(header: BatchHeader): boolean {
+    const { config, purges } = this.#state;
+    if (config.deleteRetentionMs === NO_LIMIT || !batchHasDeleteHorizon(header)) return false;
+    return this.#nowMs >= header.baseTimestamp + purges.delayMs();
   }
 
   /** Returns undefined if the batch can be removed completely. */

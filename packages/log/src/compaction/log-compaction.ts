@@ -4,7 +4,7 @@
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
 import type { CleanablePart } from './cleanable-part.ts';
-import { CleaningPass, type CleaningResult } from './cleaning-pass.ts';
+import { CleaningPass, type CleaningHost, type CleaningResult } from './cleaning-pass.ts';
 import { storageError } from '../disk/disk-failure.ts';
 import type { LogContext, LogState } from '../log-context.ts';
 import { swapIn } from './segment-swap.ts';
@@ -74,9 +74,9 @@ export class LogCompaction {
       !this.#host.isClosed() &&
       this.#state.truncations === truncations &&
       segments.isRun(expected);
-    const swap = (old: readonly Segment[], cleaned: Segment): Promise<boolean> =>
+    const swap: CleaningHost['swap'] = (old, cleaned, purgedEnd) =>
       this.#host.exclusively(async () => {
-        if (!isWanted() || !(await this.#swap(old, cleaned))) return false;
+        if (!isWanted() || !(await this.#swap(old, cleaned, purgedEnd))) return false;
         ({ truncations } = this.#state);
         expected = expected.flatMap((each) =>
           each === old[0] ? [cleaned] : old.includes(each) ? [] : [each],
@@ -97,9 +97,9 @@ export class LogCompaction {
   }
 
   /** A partial swap leaves memory and disk inconsistent. The folder cannot be used until it is reopened. */
-  async #swap(old: readonly Segment[], cleaned: Segment): Promise<boolean> {
+  async #swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean> {
     try {
-      const removed = await swapIn(this.#context, this.#state, old, cleaned);
+      const removed = await swapIn(this.#context, this.#state, old, cleaned, purgedEnd);
       if (removed !== undefined) this.#host.removeLater(removed);
       return removed !== undefined;
     } catch (error) {

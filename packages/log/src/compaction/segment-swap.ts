@@ -22,6 +22,7 @@ export async function swapIn(
   state: LogState,
   old: readonly Segment[],
   cleaned: Segment,
+  purgedEnd: number | undefined,
 ): Promise<string[] | undefined> {
   const { disk, files } = context;
   const { directory, segments } = state;
@@ -44,6 +45,8 @@ export async function swapIn(
     segments.replace(old, cleaned);
     // In the same turn, so that readers do not find removed records in the tail cache.
     state.tail.dropRewritten(endOffset);
+    // Also in the same turn: a follower that begins its copy before this one can read what the purged records have ended.
+    if (purgedEnd !== undefined) state.purges.purged(purgedEnd);
     state.truncations += 1;
     const removed: string[] = [];
     for (const segment of old) {

@@ -129,6 +129,7 @@ function setEnd(state: LogState, offset: number): void {
   state.nextOffset = offset;
   state.writtenOffset = offset;
   state.flushedOffset = Math.min(state.flushedOffset, offset);
+  state.purges.truncated(offset);
 }
 
 async function findCut(context: LogContext, state: LogState, offset: number): Promise<Cut> {

@@ -135,6 +135,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         windowBytes: config.get('replica.fetch.window.bytes'),
         keepAliveMs: config.get('replica.fetch.wait.max.ms'),
         backoffMs: config.get('replica.fetch.backoff.ms'),
+        purgeWaitMs: config.get('log.cleaner.replica.wait.ms'),
         requestTimeoutMs,
       },
       limits: {

@@ -44,6 +44,13 @@ export interface FollowingReplicaOptions {
 /** How often a throttled replica checks whether it must still wait, in ms. */
 const THROTTLE_LOOK_MS = 1_000;
 
+const COPY_REASONS = {
+  purged:
+    'compaction on the leader may have removed tombstones or transaction markers that this replica has not received',
+  diverged:
+    "it differs from the leader's log in a part that is already compacted, as after an unclean election",
+} as const;
+
 export class FollowingReplica {
   readonly role = 'follower';
   readonly leader: BrokerId;
@@ -279,7 +286,7 @@ export class FollowingReplica {
 
   #do(step: FollowerStep): void {
     if (this.#isOver) return;
-    const { log, topicId, index } = this.#options;
+    const { context, log, topicId, index } = this.#options;
     switch (step.type) {
       case 'none':
       case 'append':
@@ -307,6 +314,13 @@ export class FollowingReplica {
           log.truncateFullyAndStartAt(step.to, { producers: step.producers }),
         );
         return;
+      case 'copyAgain': {
+        const message = `${log.name} is deleted on this broker and copied again: ${COPY_REASONS[step.reason]}.`;
+        context.onError(new TidemarkError('OFFSET_OUT_OF_RANGE', message), `following broker ${this.leader}`);
+        // Not at the leader's log start offset: the leader answers with that offset and the state of its producers there.
+        this.#cut(0 as Offset, false, () => log.truncateFullyAndStartAt(0 as Offset));
+        return;
+      }
     }
   }
 

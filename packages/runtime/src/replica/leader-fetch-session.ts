@@ -15,7 +15,6 @@ import {
   type TopicId,
   joinBytes,
 } from '@tidemark/core';
-import type { ReadResult } from '@tidemark/log';
 import {
   encodeSessionMessage,
   LeaderSession,
@@ -30,6 +29,7 @@ import {
   type ReplicaOffsets,
   type Subscription,
 } from '@tidemark/replication';
+import type { FollowerRead } from './follower-read.ts';
 import type { ReplicationQuota } from './replication-quota.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 
@@ -46,7 +46,7 @@ export interface ServedReplica {
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
   producersAtStart(): Uint8Array | undefined;
-  read(offset: Offset, maxBytes: number): ReadResult | Promise<ReadResult>;
+  read(offset: Offset, maxBytes: number, follower: BrokerId): FollowerRead | Promise<FollowerRead>;
 }
 
 /** Returns the leading replica, an error, or 'early' if this broker may become the leader once it has the newer metadata. */
@@ -252,7 +252,7 @@ export class LeaderFetchSession {
   }
 
   #read(order: ReadOrder<ServedReplica>): void {
-    const read = order.partition.read(order.offset, order.maxBytes);
+    const read = order.partition.read(order.offset, order.maxBytes, this.#options.peer);
     if (!(read instanceof Promise)) {
       this.#readDone(order, read);
       return;
@@ -270,7 +270,11 @@ export class LeaderFetchSession {
     );
   }
 
-  #readDone(order: ReadOrder<ServedReplica>, result: ReadResult): void {
+  #readDone(order: ReadOrder<ServedReplica>, result: FollowerRead): void {
+    if (result === 'copyAgain') {
+      this.#readFailed(order, { type: 'copyAgain' });
+      return;
+    }
     if (result.ok) {
       const { quota, peer } = this.#options;
       if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.take(result.sizeBytes, this.#now);

@@ -11,7 +11,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import type { PartitionImage } from '@tidemark/controller';
-import type { PartitionLog, ReadResult } from '@tidemark/log';
+import type { PartitionLog } from '@tidemark/log';
 import {
   PartitionLeader,
   type Acknowledgement,
@@ -25,6 +25,7 @@ import {
   type ProposalOutcome,
   type ReplicaOffsets,
 } from '@tidemark/replication';
+import { readForFollower, type FollowerRead } from './follower-read.ts';
 import type { Proposer } from './isr-proposals.ts';
 import type { LeaderFetchSession } from './leader-fetch-session.ts';
 import type { ReplicaContext } from './replica-context.ts';
@@ -250,8 +251,13 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   /** Reads for a follower, up to the log end offset. */
-  read(offset: Offset, maxBytes: number): ReadResult | Promise<ReadResult> {
-    return this.#log.read(offset, { maxBytes, upTo: this.#log.logEndOffset, atLeastOne: true });
+  read(offset: Offset, maxBytes: number, follower: BrokerId): FollowerRead | Promise<FollowerRead> {
+    const log = this.#log;
+    return readForFollower(log, offset, maxBytes, () => this.#machine.mayMissPurges(follower, offset, log));
+  }
+
+  get hasFollowerCatchingUp(): boolean {
+    return this.#machine.hasFollowerCatchingUp;
   }
 
   get logStartOffset(): Offset {

@@ -13,6 +13,8 @@ export interface ReplicationSettings {
   readonly keepAliveMs: number;
   /** `replica.fetch.backoff.ms` */
   readonly backoffMs: number;
+  /** `log.cleaner.replica.wait.ms` */
+  readonly purgeWaitMs: number;
   /** Timeout of a request to the controller in ms: `controller.quorum.request.timeout.ms`. */
   readonly requestTimeoutMs: number;
 }

@@ -7,8 +7,8 @@ import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 /** Key, value and headers of a record are stored with a few more bytes. */
 const OVERHEAD_BYTES = 1_048_576;
 /**
- * How long a broker can be down. After a longer time, it does not learn from the others which of its waiting records were delivered, and would
- * deliver them again as coordinator. Each delivered record takes about 40 bytes in `__schedules` for this time.
+ * Longer than the default, for clusters that still have brokers of the first version: these remove tombstones without waiting for a replica that
+ * is down. Each delivered record takes about 40 bytes in `__schedules` for this time.
  */
 const TOMBSTONE_MS = 7 * 86_400_000;
 

@@ -76,6 +76,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
       windowBytes: anyOf(300, 2 * 1024, 256 * 1024),
       keepAliveMs: anyOf(50, 150),
       backoffMs: anyOf(30, 200),
+      purgeWaitMs: 0,
     },
     recordSegmentBytes: anyOf(1024, 4 * 1024, 1024 * 1024),
     highWatermarkMs: anyOf(50, 500),
