@@ -10,6 +10,7 @@ import { type Schedule } from './faults/faults.ts';
 import { GroupHistory } from './checkers/group-history.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { type ClientShare, drawLoads, type Loads } from './loads/loads.ts';
+import { OutageLoad } from './loads/outage-load.ts';
 import { drawProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { ReachabilityTrial, troubles, type Trouble } from './faults/reachability-trial.ts';
@@ -181,11 +182,16 @@ class SeedRun {
       loads.upkeep === undefined
         ? undefined
         : new UpkeepLoad(this.#world, loads.upkeep, new SimPrng(this.#options.seed).fork('upkeep clients'));
+    const outages =
+      loads.outages === undefined
+        ? undefined
+        : new OutageLoad(this.#world, loads.outages, new SimPrng(this.#options.seed).fork('outage clients'));
     for (const host of hosts) host.start();
     workload.start(streams.commands);
     records.start();
     groups.start();
     upkeep?.start();
+    outages?.start();
     // Created last, so that its random numbers do not affect runs without it.
     const clients =
       loads.clients === undefined
@@ -207,13 +213,14 @@ class SeedRun {
     records.stop();
     groups.calm();
     upkeep?.stop();
+    outages?.stop();
     nemesis.heal();
     clients?.calm();
     kafka?.calm();
     clock.trace.note('healing');
     await this.#converge(
       nemesis,
-      { records, groups, replicas, upkeep, clients, kafka },
+      { records, groups, replicas, upkeep, outages, clients, kafka },
       prng.fork('healing'),
     );
     groups.stop();
@@ -230,7 +237,7 @@ class SeedRun {
 
   async #converge(
     nemesis: Nemesis,
-    { records, groups, replicas, upkeep, clients, kafka }: Parts,
+    { records, groups, replicas, upkeep, outages, clients, kafka }: Parts,
     prng: SimPrng,
   ): Promise<void> {
     const { clock, violations } = this.#world;
@@ -243,7 +250,12 @@ class SeedRun {
       probe.ask();
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
-          ? (this.#unequal() ?? records.missing ?? groups.missing ?? clients?.missing ?? kafka?.missing)
+          ? (this.#unequal() ??
+            records.missing ??
+            groups.missing ??
+            outages?.missing ??
+            clients?.missing ??
+            kafka?.missing)
           : 'a command'
         : 'nodes with a new disk to vote and be ready';
       // Check this last: if nothing else is missing, compaction or retention has failed to remove records.
@@ -316,6 +328,7 @@ interface Parts {
   readonly groups: GroupLoad;
   readonly replicas: ReplicaChecks;
   readonly upkeep: UpkeepLoad | undefined;
+  readonly outages: OutageLoad | undefined;
   readonly clients: ReturnType<ClientLoadFactory> | undefined;
   readonly kafka: KafkaLoad | undefined;
 }

@@ -5,6 +5,7 @@ import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { type Mutant } from './mutant.ts';
+import { outageMutants } from './outage-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
@@ -117,6 +118,7 @@ export const mutants: readonly Mutant[] = [
   ...groupMutants,
   ...reachabilityMutants,
   ...upkeepMutants,
+  ...outageMutants,
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,

@@ -4,6 +4,7 @@
 
 import { isInternalTopic } from '@tidemark/core';
 import { RECORD_TOPIC } from './replica-checks.ts';
+import { EXPIRING_TABLE, TABLE } from './table-checks.ts';
 import { isUpkeepTopic } from '../loads/upkeep-load.ts';
 import { type ImageView } from '../nodes/simulated-node.ts';
 import { type Report } from './violations.ts';
@@ -125,7 +126,10 @@ export class ClientHistory {
     for (const topic of this.#topics.values()) this.#checkTopic(topic, image);
     for (const name of image.topicNames()) {
       const isOfLoad =
-        name === RECORD_TOPIC || isUpkeepTopic(name) || isClientTopic(name) || isInternalTopic(name);
+        [RECORD_TOPIC, TABLE, EXPIRING_TABLE].includes(name) ||
+        isUpkeepTopic(name) ||
+        isClientTopic(name) ||
+        isInternalTopic(name);
       if (!this.#topics.has(name) && !isOfLoad)
         this.#report('applied-twice', `topic ${name} exists, but no client has created it`);
     }

@@ -4,7 +4,7 @@
 // for a few milliseconds. They also run periodically, for partitions without a leader.
 
 import { OFFSETS_TOPIC, partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
-import { type PartitionLog } from '@tidemark/log';
+import { isCompacted, type PartitionLog } from '@tidemark/log';
 import { type PartitionPlace } from '../nodes/simulated-node.ts';
 import { type RecordHistory } from './record-history.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
@@ -89,7 +89,10 @@ export class ReplicaChecks {
     const seen = this.#seen(place);
     const replicas = openReplicas(this.#world, place);
     let { committed } = seen;
-    for (const { id, replica, highWatermark, isLeader, leaderEpoch } of replicas) {
+    for (const { id, replica, log, highWatermark, isLeader, leaderEpoch } of replicas) {
+      // It may have to copy the partition again.
+      const mayRestart = isCompacted(log.config) && !place.isr.includes(id) && !place.elr.includes(id);
+      if (mayRestart) this.#highWatermarks.delete(replica);
       this.#knows(seen.name, id, replica, highWatermark);
       if (isLeader) this.#leads(seen, leaderEpoch, id);
       if (isLeader && leaderEpoch === place.leaderEpoch) committed = Math.max(committed, highWatermark);

@@ -38,7 +38,7 @@ export const checkerNames = [
   'high-watermark-regressed',
   /** After a failed sync, a program relied on another sync of the same file. */
   'sync-after-failure',
-  /** A replica that may become leader contains records whose deletion was acknowledged. */
+  /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
   /** A partition was assigned to two group members in the same generation, or before one of them had given it up. */
   'two-owners',
@@ -62,6 +62,8 @@ export const checkerNames = [
   'copied-twice',
   /** Readers with `read_committed` see a record of an aborted transaction. */
   'aborted-record-visible',
+  /** A replica has missed the marker of a transaction, so that its last stable offset stands still. */
+  'transaction-never-ends',
   /** A broker gave a record to a member of a share group although another one had locked it. */
   'record-locked-twice',
   /** A record was delivered again after its acknowledgement was confirmed. */

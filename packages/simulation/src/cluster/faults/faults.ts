@@ -67,6 +67,12 @@ export type Fault = Timed &
         readonly how: 'kill' | 'nothing' | 'wipe';
         readonly cutMs: number;
       }
+    | {
+        /** A replica of a compacted topic is away for longer than every retention and expiry time of `OutageLoad`. */
+        readonly type: 'long-outage';
+        /** Its process is killed, loses its power, or is frozen and continues afterwards. */
+        readonly how: 'kill' | 'nothing' | 'pause';
+      }
     | { readonly type: 'disk-full'; readonly bytes: number }
     | { readonly type: 'short-writes'; readonly oneIn: number }
     | { readonly type: 'slow-disk'; readonly factor: number }

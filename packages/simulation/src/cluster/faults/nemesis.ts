@@ -10,9 +10,11 @@ import { SimPrng } from '../../ports/sim-prng.ts';
 import { Ambushes } from './ambushes.ts';
 import { DiskReplacements } from './disk-replacements.ts';
 import { type Fault, type Schedule, type Victims } from './faults.ts';
+import { beginLongOutage } from './long-outage.ts';
 import { cutNetwork } from './network-cut.ts';
 import { isClientTopic } from '../checkers/client-history.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import { EXPIRING_TABLE, TABLE } from '../checkers/table-checks.ts';
 import { shuffled } from '../shuffled.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { type PartitionPlace, type SimulatedNode } from '../nodes/simulated-node.ts';
@@ -128,6 +130,8 @@ export class Nemesis {
         else return undefined;
         return () => this.#ambushes.returnAlone(host, fault.cutMs);
       }
+      case 'long-outage':
+        return beginLongOutage(this.#world, fault.how, prng);
       case 'late-snapshot':
         this.#ambushes.lateSnapshot(this.#any(prng), fault.awayMs);
         return undefined;
@@ -290,5 +294,5 @@ function isRegistered(node: SimulatedNode, { nodeId, directoryId }: ReplicaKey):
 }
 
 function placesIn(node: SimulatedNode): readonly PartitionPlace[] {
-  return [...node.partitionsOf(RECORD_TOPIC), ...node.partitionsOf(OFFSETS_TOPIC)];
+  return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE, EXPIRING_TABLE].flatMap((topic) => node.partitionsOf(topic));
 }

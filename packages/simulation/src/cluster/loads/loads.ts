@@ -8,6 +8,7 @@ import { type ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { type KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type GroupLoadOptions } from './group-load.ts';
+import { type OutageLoadOptions } from './outage-load.ts';
 import { type RecordLoadOptions } from './record-load.ts';
 import { type UpkeepLoadOptions } from './upkeep-load.ts';
 import { type WorkloadOptions } from './workload.ts';
@@ -18,6 +19,8 @@ export interface Loads {
   readonly groups: GroupLoadOptions;
   /** Undefined, also in older saved runs: no compaction and no retention. */
   readonly upkeep?: UpkeepLoadOptions | undefined;
+  /** Undefined: no outage is longer than a retention or expiry time. */
+  readonly outages?: OutageLoadOptions | undefined;
   /** Workload of production clients. Undefined: none. */
   readonly clients?: ClientLoadOptions | undefined;
   /** Workload of Kafka clients, which includes the members of `groups`. Undefined: none. A run cannot have both kinds of clients. */

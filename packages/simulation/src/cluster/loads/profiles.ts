@@ -5,6 +5,7 @@ import { type KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import { type FetchOptions } from '../../kafka/kafka-consumer.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { drawSchedule, type Schedule } from '../faults/faults.ts';
+import { withLongOutages } from '../faults/long-outage.ts';
 import { type Loads } from './loads.ts';
 
 /**
@@ -12,8 +13,9 @@ import { type Loads } from './loads.ts';
  * - `records`: protocol clients that call the replica manager and the group coordinator.
  * - `kafka`: clients of the Kafka listener.
  * - `clients`: production clients.
+ * - `outages`: compacted topics, and outages that outlast every retention and expiry time.
  */
-export const profiles = ['metadata', 'records', 'kafka', 'clients'] as const;
+export const profiles = ['metadata', 'records', 'kafka', 'clients', 'outages'] as const;
 export type Profile = (typeof profiles)[number];
 
 /** Its length is a prime, because the size of the cluster and the trials also depend on remainders of the seed. */
@@ -29,6 +31,8 @@ const ROTATION: readonly Profile[] = [
   'clients',
   'kafka',
   'records',
+  'outages',
+  'kafka',
 ];
 
 export const profileOf = (seed: number): Profile => ROTATION[seed % ROTATION.length]!;
@@ -40,11 +44,15 @@ export function profileNamed(name: string): Profile {
   throw new RangeError(`--profile must be one of ${profiles.join(', ')}, but is "${name}"`);
 }
 
-/** The faults of a run. Those of profiles other than `metadata` are more frequent and shorter. */
+/** The faults of a run. Those of profiles other than `metadata` and `outages` are more frequent and shorter. */
 export function drawProfileSchedule(prng: SimPrng, profile: Profile): Schedule {
   if (profile === 'metadata') {
     const durationMs = 2_500 + prng.below(4_000);
     return drawSchedule(prng, 4 + prng.below(24), durationMs);
+  }
+  if (profile === 'outages') {
+    // Few other faults, because the cleaners need several undisturbed runs to remove a marker.
+    return withLongOutages(drawSchedule(prng, 8 + prng.below(32), 9_000 + prng.below(6_000)), prng);
   }
   const durationMs = profile === 'clients' ? 5_000 + prng.below(4_000) : 8_000 + prng.below(8_000);
   // Some faults, such as the loss of a disk, strike only a healthy cluster, so some runs have few faults per second.
@@ -68,6 +76,17 @@ export function withProfile(loads: Loads, profile: Profile, prng: SimPrng): Load
     hasBacklogTrial: true,
   };
   if (profile === 'clients') return { ...quiet, clients: loads.clients && { ...loads.clients, burst: 6 } };
+  if (profile === 'outages') {
+    return {
+      ...quiet,
+      records: { ...loads.records, partitions: 1, producersPerPartition: 1, weakPartitions: 0, pauseMs: 200 },
+      // Their checker does not expect offsets to expire.
+      groups: { ...loads.groups, groups: 0 },
+      upkeep: undefined,
+      outages: { pauseMs: 30 + prng.below(70) },
+      hasBacklogTrial: false,
+    };
+  }
   const batchRecords = prng.pick([4, 16, 32]);
   const groups = { ...loads.groups, groups: prng.below(2), pauseMs: 30 + prng.below(40) };
   const partitions = 2 + prng.below(3);

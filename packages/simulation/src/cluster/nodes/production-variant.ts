@@ -2,7 +2,7 @@
 // seconds include segment rolls, log deletion, and snapshots in one or more pieces.
 
 import { ImageDigester } from '@tidemark/controller';
-import { type BrokerConfig, type NodeId } from '@tidemark/core';
+import { type BrokerConfig, NO_LIMIT, type NodeId } from '@tidemark/core';
 import { type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import { metadataLogConfig, type ReplicationSettings, type TopicSettings } from '@tidemark/runtime';
@@ -35,6 +35,8 @@ export interface Variant {
   readonly hasUpkeep: boolean;
   /** Whether brokers advertise a Kafka listener. */
   readonly hasKafkaListener: boolean;
+  /** Whether everything expires as quickly as `OutageLoad` needs it. */
+  readonly hasOutages: boolean;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */
@@ -76,13 +78,15 @@ export function variantOf(seed: number, loads: Loads): Variant {
       windowBytes: anyOf(300, 2 * 1024, 256 * 1024),
       keepAliveMs: anyOf(50, 150),
       backoffMs: anyOf(30, 200),
-      purgeWaitMs: 0,
+      // In two of three runs, a long outage also outlasts the time for which the cleaners wait.
+      purgeWaitMs: [0, 300, NO_LIMIT][new SimPrng(seed).fork('purge wait').below(3)]!,
     },
     recordSegmentBytes: anyOf(1024, 4 * 1024, 1024 * 1024),
     highWatermarkMs: anyOf(50, 500),
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
-    hasUpkeep: loads.upkeep !== undefined,
+    hasUpkeep: loads.upkeep !== undefined || loads.outages !== undefined,
+    hasOutages: loads.outages !== undefined,
     hasKafkaListener: loads.kafka !== undefined,
     settings: new Map(),
     configs: new Map(),

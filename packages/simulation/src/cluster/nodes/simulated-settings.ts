@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import { type LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings, topicSettings, type TopicSettings } from '@tidemark/runtime';
+import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import { type Variant } from './production-variant.ts';
 import { type NodeEnv } from './simulated-node.ts';
@@ -22,6 +23,7 @@ const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
 export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
   const usual = nodeSettings(configOf(env, variant));
+  const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
     ...usual,
     metadataLog: variant.log,
@@ -71,9 +73,18 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
         initialRebalanceDelayMs: 30,
         commitTimeoutMs: 400,
         newMemberJoinTimeoutMs: 2_000,
+        offsetsRetentionMs: expiry?.afterMs ?? usual.groups.settings.offsetsRetentionMs,
       },
       limits: { ...usual.groups.limits, loadChunkBytes: 512, retryMs: 50 },
-      retentionCheckMs: 60_000,
+      retentionCheckMs: expiry?.checkMs ?? 60_000,
+    },
+    transactions: {
+      ...usual.transactions,
+      settings: {
+        ...usual.transactions.settings,
+        expirationMs: expiry?.afterMs ?? usual.transactions.settings.expirationMs,
+      },
+      expirationCheckMs: expiry?.checkMs ?? usual.transactions.expirationCheckMs,
     },
     shares: {
       ...usual.shares,
@@ -141,7 +152,13 @@ function topicSettingsOf(
   const segmentBytes = isInternalTopic(topic)
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;
-  return simulated(variant, settings, { segmentBytes, retentionMs: NO_LIMIT, minCleanableDirtyRatio: 1 });
+  const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
+  return simulated(variant, settings, {
+    segmentBytes,
+    retentionMs: NO_LIMIT,
+    minCleanableDirtyRatio: 1,
+    ...outage,
+  });
 }
 
 function simulated(variant: Variant, settings: TopicSettings, more: Partial<LogConfig>): TopicSettings {
