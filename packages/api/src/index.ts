@@ -16,3 +16,4 @@ export * as streams from './requests/streams.ts';
 export { forwardedRequests, runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
+export { checkDuplicates } from './requests/duplicates.ts';

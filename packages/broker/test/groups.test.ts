@@ -302,9 +302,6 @@ describe('GroupService', () => {
 
   it('rejects requests that would use too much memory or CPU', async () => {
     await served(broker, 'g');
-    const many = Array.from({ length: 1_001 }, (_, at) => `g${at}`);
-    const described = await call(groupService.DescribeGroups, { groupIds: many });
-    expect(described.groups[0]!.error?.name).to.equal('INVALID_REQUEST');
     const twice = await call(groupService.DescribeGroups, { groupIds: ['g', 'g'] });
     expect(twice.groups[0]!.error?.name).to.equal('INVALID_REQUEST');
     // The group id would be repeated in each record, turning 200 kB of request into about 100 MB.

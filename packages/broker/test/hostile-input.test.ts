@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { expect } from 'chai';
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { nodeCodecs } from '@tidemark/compression';
-import { adminService, clusterService, logService, securityService } from '@tidemark/rpc';
+import { adminService, clusterService, logService } from '@tidemark/rpc';
 import { batchOf, TestBroker } from './harness.ts';
 
 const MIB = 1024 * 1024;
@@ -170,15 +170,6 @@ describe('a broker that receives hostile input', () => {
     const topics = Array.from({ length: 500 }, (_, at) => (at % 2 === 0 ? { name: 't' } : { topicId }));
     const metadata = await broker.call(clusterService.GetMetadata, { topics });
     expect(metadata.topics.map(({ name }) => name)).to.deep.equal(['t', 't']);
-  });
-
-  it('accepts at most 100 ACL filters per request', async () => {
-    const filters = Array.from({ length: 101 }, () => ({ resourceType: 'group' }));
-    expect(await codeOf(broker.call(securityService.DeleteAcls, { filters }))).to.equal(
-      status.INVALID_ARGUMENT,
-    );
-    const { results } = await broker.call(securityService.DeleteAcls, { filters: filters.slice(1) });
-    expect(results).to.have.length(100);
   });
 
   it('rejects a message above socket.request.max.bytes', async () => {

@@ -104,12 +104,12 @@ describe('Produce and Fetch', () => {
     expect(bytes).to.equal(size);
   });
 
-  it('reject a fetch of more than 10,000 partitions', async () => {
-    const partitions = Array.from({ length: 10_001 }, (_, partition) => ({ topic: 'plain', partition }));
+  it('reject a fetch of more partitions than a cluster can have', async () => {
+    const partitions = Array.from({ length: 100_001 }, () => ({ topic: 'p' }));
     const thrown: unknown = await broker
       .call(logService.Fetch, { partitions })
       .catch((error: unknown) => error);
-    expect(String(thrown)).to.contain('has 10001 partitions, above the limit of 10000');
+    expect(String(thrown)).to.contain('has 100001 partitions, above the limit of 100000');
   });
 
   for (const acks of ['ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'] as const) {

@@ -144,7 +144,7 @@ describe('share groups over gRPC', () => {
     const tooWordy = one(0, 'REJECT', { reason: '€'.repeat(1_366) });
     expect(await acknowledge('b', [tooWordy])).to.equal('INVALID_REQUEST');
     expect(await acknowledge('b', [one(0, 'UNSPECIFIED')])).to.equal('INVALID_REQUEST');
-    const partitions = Array.from({ length: 10_001 }, (_, partition) => ({ topic: 'orders', partition }));
+    const partitions = Array.from({ length: 100_001 }, () => ({ topic: 'o' }));
     for (const wrong of [{ maxRecords: -1 }, { maxBytes: -1 }, { maxWaitMs: -1 }, { partitions }]) {
       const refused = await fetch('b', wrong).catch((error: unknown) => error);
       expect(refused).to.include({ code: status.INVALID_ARGUMENT });

@@ -21,7 +21,10 @@ describe('a Kafka connection', () => {
     new Connection({
       stream: new SocketStream(socket),
       ...{ handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
-      context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
+      context: {
+        clock: { monotonicMs: () => 0 },
+        metadata: { image: { partitionCount: 0 } },
+      } as unknown as BrokerContext,
       ...{ maxRequestBytes: 1_000_000, turns: new Turns(), fetchSessions: new FetchSessionCache(0) },
       shareSessions: new ShareSessionCache(),
       onDenied: () => undefined,

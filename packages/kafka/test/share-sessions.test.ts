@@ -51,9 +51,14 @@ describe('the cache of share sessions', () => {
   });
 
   it('limits the number of sessions and of their partitions', () => {
-    const cache = new ShareSessionCache();
+    const cache = new ShareSessionCache(10_000);
     const many = Array.from({ length: 10_001 }, (_, index) => index);
-    expect(fetch(cache, {}, 0, { added: many })).equal('INVALID_REQUEST');
+    expect(fetch(cache, {}, 0, { added: many })).equal('SHARE_SESSION_LIMIT_REACHED');
+    // A session that ends or is replaced frees its partitions.
+    const first = {};
+    for (const each of [{}, first])
+      expect(fetch(cache, each, 0, { added: many.slice(1) })).not.equal('SHARE_SESSION_LIMIT_REACHED');
+    cache.closed(first);
     const connection = {};
     for (const index of many) {
       const begun = cache.fetch(connection, {

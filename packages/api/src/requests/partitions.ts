@@ -2,6 +2,7 @@
 // individual errors, so that the rest of the code only handles valid branded values.
 
 import {
+  type BrokerConfig,
   failure,
   type Failure,
   isFailure,
@@ -23,14 +24,18 @@ export interface WirePartition {
   readonly partition: number;
 }
 
-/** Same limit as for a fetch stream. */
-const MAX_PARTITIONS = 10_000;
+/** A small cluster still accepts requests of clients that remember deleted topics. */
+const MIN_PARTITION_LIMIT = 10_000;
 
-/** Throws `MalformedRequest` if a request names too many partitions. */
-export function checkPartitionCount({ partitions }: { readonly partitions: readonly unknown[] }): void {
-  if (partitions.length <= MAX_PARTITIONS) return;
+/** Throws `MalformedRequest` if a request names more partitions than the cluster can have. */
+export function checkPartitionCount(
+  config: BrokerConfig,
+  { partitions }: { readonly partitions: readonly unknown[] },
+): void {
+  const limit = Math.max(MIN_PARTITION_LIMIT, config.get('max.cluster.partitions'));
+  if (partitions.length <= limit) return;
   throw new MalformedRequest(
-    `the request has ${partitions.length} partitions, above the limit of ${MAX_PARTITIONS}`,
+    `the request has ${partitions.length} partitions, above the limit of ${limit} (max.cluster.partitions)`,
   );
 }
 

@@ -35,18 +35,41 @@ export const deleteAcls = command({
   /** Deleted ACLs for each filter. An ACL that matches several filters is listed under the first. */
   response: { results: listOf(struct({ deleted: listOf(struct(aclFields)) })) },
   handle: ({ filters }, { image }) => {
-    const left = new Map(image.access.acls.entries());
-    const results = filters.map((filter) => {
-      const deleted = [...left].filter(([, binding]) => fitsAclFilter(binding, filter));
-      for (const [key] of deleted) left.delete(key);
-      return { deleted: deleted.map(([, binding]) => binding) };
-    });
+    const firstMatch = firstMatchOf(filters);
+    const results = filters.map(() => ({ deleted: [] as AclBinding[] }));
+    for (const binding of image.access.acls.values()) results[firstMatch(binding)]?.deleted.push(binding);
     const records = results.flatMap(({ deleted }) =>
       deleted.map((binding): MetadataRecord => ({ type: 'removeAcl', ...binding })),
     );
     return handled({ results }, records);
   },
 });
+
+type Field = keyof AclFilter;
+const FIELDS = Object.keys(aclFields) as readonly Field[];
+
+/**
+ * Returns a function that finds the index of the first filter that an ACL matches, or Infinity. Filters are indexed by the fields that they
+ * set, so the time per ACL does not grow with their number.
+ */
+function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => number {
+  const keyOf = (fields: readonly Field[], acl: AclFilter): string =>
+    JSON.stringify(fields.map((field) => acl[field]));
+  const byFields = new Map<
+    string,
+    { readonly fields: readonly Field[]; readonly first: Map<string, number> }
+  >();
+  filters.forEach((filter, at) => {
+    const fields = FIELDS.filter((field) => filter[field] !== undefined);
+    const index = byFields.get(fields.join()) ?? { fields, first: new Map<string, number>() };
+    byFields.set(fields.join(), index);
+    const key = keyOf(fields, filter);
+    if (!index.first.has(key)) index.first.set(key, at);
+  });
+  const indexes = [...byFields.values()];
+  return (binding) =>
+    Math.min(...indexes.map(({ fields, first }) => first.get(keyOf(fields, binding)) ?? Infinity));
+}
 
 /** Whether the ACL matches the filter. */
 export function fitsAclFilter(binding: AclBinding, filter: AclFilter): boolean {

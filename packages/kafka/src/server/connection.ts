@@ -42,6 +42,7 @@ import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { Frames } from './frames.ts';
 import type { Handler, KafkaCall } from './handler.ts';
+import { itemLimit } from './item-limit.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 import type { Turns } from './turns.ts';
@@ -262,6 +263,7 @@ export class Connection implements Received {
     const refusal = sasl?.refusal(header.apiKey);
     if (refusal !== undefined) throw new WireError(refusal);
     if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTagged(reader);
+    reader.limitItems(itemLimit(header.apiKey, this.#options.context.metadata.image.partitionCount));
     const request = handler.api.request.read(reader, header.apiVersion);
     if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {

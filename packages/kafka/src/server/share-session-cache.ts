@@ -12,8 +12,8 @@ const INITIAL_EPOCH = 0;
 const FINAL_EPOCH = -1;
 const MAX_INT32 = 2 ** 31 - 1;
 const MAX_SESSIONS = 10_000;
-/** Maximum number of partitions in a session. Each takes about 200 bytes. */
-const MAX_PARTITIONS = 10_000;
+/** Maximum number of partitions in all sessions together. Each takes about 200 bytes. */
+const MAX_PARTITIONS = 500_000;
 
 export interface ShareMember {
   readonly groupId: string;
@@ -52,6 +52,12 @@ export class ShareSessionCache {
   readonly #sessions = new Map<string, ShareSession>();
   /** By connection. May contain sessions that have moved to another one. */
   readonly #used = new WeakMap<object, Set<ShareSession>>();
+  readonly #maxPartitions: number;
+  #partitionCount = 0;
+
+  constructor(maxPartitions = MAX_PARTITIONS) {
+    this.#maxPartitions = maxPartitions;
+  }
 
   get size(): number {
     return this.#sessions.size;
@@ -62,15 +68,17 @@ export class ShareSessionCache {
     const session =
       request.epoch === INITIAL_EPOCH ? this.#open(connection, request) : this.#use(connection, request);
     if (typeof session === 'string') return session;
+    const isFinal = request.epoch === FINAL_EPOCH;
+    if (isFinal) return { partitions: [], isFinal, isNew: false };
+    const before = session.partitions.size;
     for (const partition of request.added) session.partitions.set(keyOf(partition), partition);
     for (const partition of request.forgotten) session.partitions.delete(keyOf(partition));
-    if (session.partitions.size > MAX_PARTITIONS) {
-      this.#sessions.delete(memberKey(request));
-      return 'INVALID_REQUEST';
+    this.#partitionCount += session.partitions.size - before;
+    if (this.#partitionCount > this.#maxPartitions) {
+      this.#remove(memberKey(request));
+      return 'SHARE_SESSION_LIMIT_REACHED';
     }
-    const isFinal = request.epoch === FINAL_EPOCH;
-    const partitions = isFinal ? [] : [...session.partitions.values()];
-    return { partitions, isFinal, isNew: request.epoch === INITIAL_EPOCH };
+    return { partitions: [...session.partitions.values()], isFinal, isNew: request.epoch === INITIAL_EPOCH };
   }
 
   /** For ShareAcknowledge, which cannot begin a session. */
@@ -86,7 +94,7 @@ export class ShareSessionCache {
     const ended = [...(this.#used.get(connection) ?? [])].filter((session) => {
       return session.connection === connection && this.#sessions.get(memberKey(session)) === session;
     });
-    for (const session of ended) this.#sessions.delete(memberKey(session));
+    for (const session of ended) this.#remove(memberKey(session));
     return ended;
   }
 
@@ -96,6 +104,7 @@ export class ShareSessionCache {
     if (this.#sessions.size >= MAX_SESSIONS && !this.#sessions.has(key)) return 'SHARE_SESSION_LIMIT_REACHED';
     const member = { groupId, memberId, principal };
     const session: ShareSession = { ...member, connection, epoch: 1, partitions: new Map() };
+    this.#remove(key);
     this.#sessions.set(key, session);
     this.#moveTo(connection, session);
     return session;
@@ -105,11 +114,19 @@ export class ShareSessionCache {
     const key = memberKey(request);
     const session = this.#sessions.get(key);
     if (session?.principal !== request.principal) return 'SHARE_SESSION_NOT_FOUND';
-    if (request.epoch === FINAL_EPOCH) this.#sessions.delete(key);
+    if (request.epoch === FINAL_EPOCH) this.#remove(key);
     else if (request.epoch !== session.epoch) return 'INVALID_SHARE_SESSION_EPOCH';
     session.epoch = session.epoch === MAX_INT32 ? 1 : session.epoch + 1;
     this.#moveTo(connection, session);
     return session;
+  }
+
+  #remove(key: string): void {
+    const partitions = this.#sessions.get(key)?.partitions;
+    this.#partitionCount -= partitions?.size ?? 0;
+    // The connection may still refer to the session.
+    partitions?.clear();
+    this.#sessions.delete(key);
   }
 
   #moveTo(connection: object, session: ShareSession): void {

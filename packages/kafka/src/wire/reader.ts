@@ -9,8 +9,8 @@ export class WireError extends Error {
 }
 
 /**
- * Maximum number of array elements and unknown tagged fields in one message. An element takes a few bytes on the wire, but hundreds in
- * memory.
+ * Default maximum number of array elements and unknown tagged fields in one message. An element takes a few bytes on the wire, but hundreds
+ * in memory.
  */
 export const MAX_ITEMS = 200_000;
 
@@ -24,9 +24,9 @@ export class WireReader {
   readonly #end: number;
   #at: number;
   /** Shared by all parts of a message. */
-  readonly #items: { left: number };
+  readonly #items: { count: number; max: number };
 
-  constructor(bytes: Buffer, items = { left: MAX_ITEMS }) {
+  constructor(bytes: Buffer, items = { count: 0, max: MAX_ITEMS }) {
     this.#bytes = bytes;
     this.#at = 0;
     this.#end = bytes.length;
@@ -127,13 +127,18 @@ export class WireReader {
     return new WireReader(bytes, this.#items);
   }
 
+  /** Replaces `MAX_ITEMS` for this message. */
+  limitItems(max: number): void {
+    this.#items.max = max;
+  }
+
   /** Checks the length of an array before it is allocated. Each element takes at least one byte. */
   count(length: number): number {
     if (length > this.remaining)
       throw new WireError(`an array of ${length} elements does not fit the message`);
-    this.#items.left -= length;
-    if (this.#items.left < 0)
-      throw new WireError(`the message has more than ${MAX_ITEMS} elements: split it`);
+    this.#items.count += length;
+    if (this.#items.count > this.#items.max)
+      throw new WireError(`the message has more than ${this.#items.max} elements: split it`);
     return length;
   }
 }

@@ -11,6 +11,9 @@ import { asked, checkGroups, errorOf, groupIdOf } from './group-requests.ts';
 import { onGroups } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
 
+/** Deletions of one request that wait for the coordinator at the same time. Its queue is limited, and members need it, too. */
+const MAX_IN_FLIGHT = 1_000;
+
 export const deleteGroups = defineRequest({
   name: 'DeleteGroups',
   allow: onGroups('results', 'delete'),
@@ -23,13 +26,17 @@ export const deleteGroups = defineRequest({
     if (refused !== undefined) {
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(refused) })) };
     }
-    const results = groupIds.map(async (groupId): Promise<DeleteGroupResult> => {
+    const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
       const outcome = await asked<'deleteGroup'>(context, call, {
         type: 'deleteGroup',
         groupId: groupIdOf(groupId),
       });
       return { groupId, error: errorOf(outcome) };
-    });
-    return { results: await Promise.all(results) };
+    };
+    const results: DeleteGroupResult[] = [];
+    for (let at = 0; at < groupIds.length; at += MAX_IN_FLIGHT) {
+      results.push(...(await Promise.all(groupIds.slice(at, at + MAX_IN_FLIGHT).map(deleteGroup))));
+    }
+    return { results };
   },
 });

@@ -4,14 +4,12 @@ import { isFailure, type Failure } from '@tidemark/core';
 import type { TopicImage } from '@tidemark/controller';
 import {
   failureDetail,
-  MalformedRequest,
   type Coordinator,
   type FindCoordinatorRequestOutput,
   type FindCoordinatorResponse,
 } from '@tidemark/messages';
 import type { BrokerContext } from '../../node.ts';
 import { coordinatorOf } from '@tidemark/runtime';
-import { MAX_GROUPS } from './group-requests.ts';
 import { clientEndpoint } from '../cluster/metadata-answers.ts';
 import { onGroups } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
@@ -26,11 +24,6 @@ export const findCoordinator = defineRequest({
     context: BrokerContext,
     { groupIds }: FindCoordinatorRequestOutput,
   ): Promise<FindCoordinatorResponse> {
-    if (groupIds.length > MAX_GROUPS) {
-      throw new MalformedRequest(
-        `the request has ${groupIds.length} groups, above the limit of ${MAX_GROUPS}: split it`,
-      );
-    }
     const topic = await context.offsetsTopic.ensure(CREATION_MS);
     return { coordinators: groupIds.map((groupId) => answerFor(context, topic, groupId)) };
   },

@@ -20,9 +20,6 @@ import type { ResponseOf } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import type { Call } from '../../request.ts';
 
-/** Maximum number of groups in one request. The response for each group can be large. */
-export const MAX_GROUPS = 1_000;
-
 /**
  * Sends a request to the coordinator. If the client disconnects, this node stops waiting, but the coordinator still completes the request.
  */
@@ -59,12 +56,11 @@ export function partitionResult(
   return { topic, partition, error: errorOf(outcome) };
 }
 
-/** Returns the reason to reject a request with these group ids as a whole, or undefined. */
+/**
+ * Returns the reason to reject a request with these group ids as a whole, or undefined. Their number is not limited, because Kafka's
+ * clients put all groups into one request. Without duplicates, a response cannot exceed what the coordinator holds in memory.
+ */
 export function checkGroups(groupIds: readonly string[]): Failure | undefined {
-  if (groupIds.length > MAX_GROUPS) {
-    const message = `the request has ${groupIds.length} groups, above the limit of ${MAX_GROUPS}: split it`;
-    return failure('INVALID_REQUEST', message);
-  }
   return new Set(groupIds).size === groupIds.length
     ? undefined
     : failure('INVALID_REQUEST', 'the request contains a group more than once');

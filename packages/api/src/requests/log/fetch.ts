@@ -53,7 +53,7 @@ export const fetch = defineRequest({
       if (value < 0) throw new MalformedRequest(`${name} ${value} is negative`);
     }
     if (request.partitions.length === 0) throw new MalformedRequest('the request contains no partitions');
-    checkPartitionCount(request);
+    checkPartitionCount(context.config, request);
     const span = context.tracing.fetch('fetch', call.traceParent);
     if (span === undefined) return fetched(context, request, call);
     const ended = { 'tidemark.partitions': request.partitions.length };

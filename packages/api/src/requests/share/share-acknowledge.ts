@@ -45,7 +45,7 @@ export const shareAcknowledge = defineRequest({
     call: Call,
   ): Promise<ShareAcknowledgeResponseAnswer> {
     const { groupId, memberId, partitions, leaving } = request;
-    checkPartitionCount(request);
+    checkPartitionCount(context.config, request);
     const refused = await checkMember(context, request);
     if (refused !== undefined) return refused;
     const permission = topicPermission(context, call.caller, 'read');

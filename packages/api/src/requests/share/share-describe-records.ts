@@ -38,7 +38,7 @@ export const shareDescribeRecords = defineRequest({
     request: ShareDescribeRecordsRequestOutput,
     call: Call,
   ): Promise<ShareDescribeRecordsResponse> {
-    checkPartitionCount(request);
+    checkPartitionCount(context.config, request);
     const permission = topicPermission(context, call.caller, 'describe');
     const results = await answerPartitions(
       request.partitions,

@@ -31,6 +31,7 @@ export const shareFetch = defineRequest({
     call: Call,
   ): Promise<ShareFetchResponseAnswer> {
     const { groupId, memberId, exact: isExact, endsFormerLocks, withMarkers } = request;
+    checkPartitionCount(context.config, request);
     checkLimits(request);
     const startedMs = context.clock.monotonicMs();
     let lockedAtMs = Infinity;
@@ -74,7 +75,6 @@ export const shareFetch = defineRequest({
 });
 
 function checkLimits(request: ShareFetchRequestOutput): void {
-  checkPartitionCount(request);
   for (const [name, value] of [
     ['max_wait_ms', request.maxWaitMs],
     ['max_bytes', request.maxBytes],

@@ -26,7 +26,7 @@ export const shareRedeliver = defineRequest({
     request: ShareRedeliverRequestOutput,
     call: Call,
   ): Promise<ShareRedeliverResponse> {
-    checkPartitionCount(request);
+    checkPartitionCount(context.config, request);
     const permission = topicPermission(context, call.caller, 'read');
     const results = await answerPartitions(
       request.partitions,

@@ -1,6 +1,5 @@
 // TransactionService.DescribeTransactions: the state of transactional IDs and the partitions of their open transactions.
 
-import { failure } from '@tidemark/core';
 import {
   failureDetail,
   type DescribeTransactionsRequestOutput,
@@ -11,7 +10,8 @@ import { listPartitions, type TransactionalId } from '@tidemark/transaction';
 import { onTransactionalIds } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
-import { MAX_TRANSACTIONS, preparedTime } from './transaction-requests.ts';
+import { checkDuplicates } from '../duplicates.ts';
+import { preparedTime } from './transaction-requests.ts';
 
 export const describeTransactions = defineRequest({
   name: 'DescribeTransactions',
@@ -21,9 +21,7 @@ export const describeTransactions = defineRequest({
     { transactionalIds }: DescribeTransactionsRequestOutput,
     { caller }: Call,
   ): DescribeTransactionsResponse {
-    const message = `the request has ${transactionalIds.length} transactional IDs, above the limit of ${MAX_TRANSACTIONS}: split it`;
-    const refused =
-      transactionalIds.length > MAX_TRANSACTIONS ? failure('INVALID_REQUEST', message) : undefined;
+    const refused = checkDuplicates(transactionalIds, 'transactional IDs');
     return {
       transactions: transactionalIds.map((transactionalId): TransactionDescription => {
         const described = refused ?? transactions.describe(transactionalId as TransactionalId);

@@ -3,7 +3,6 @@
 import { isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
-  MalformedRequest,
   type FindTransactionCoordinatorsRequestOutput,
   type FindTransactionCoordinatorsResponse,
   type TransactionCoordinator,
@@ -13,7 +12,7 @@ import { onTransactionalIds } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
 import { clientEndpoint } from '../cluster/metadata-answers.ts';
-import { CREATION_MS, MAX_TRANSACTIONS } from './transaction-requests.ts';
+import { CREATION_MS } from './transaction-requests.ts';
 
 export const findTransactionCoordinators = defineRequest({
   name: 'FindTransactionCoordinators',
@@ -22,10 +21,6 @@ export const findTransactionCoordinators = defineRequest({
     context: BrokerContext,
     { transactionalIds }: FindTransactionCoordinatorsRequestOutput,
   ): Promise<FindTransactionCoordinatorsResponse> {
-    if (transactionalIds.length > MAX_TRANSACTIONS) {
-      const message = `the request has ${transactionalIds.length} transactional IDs, above the limit of ${MAX_TRANSACTIONS}: split it`;
-      throw new MalformedRequest(message);
-    }
     const topic = await context.transactionsTopic.ensure(CREATION_MS);
     const coordinators = transactionalIds.map((transactionalId): TransactionCoordinator => {
       const refuse = (refused: Failure): TransactionCoordinator => ({

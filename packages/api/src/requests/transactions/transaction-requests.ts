@@ -23,9 +23,6 @@ import type { Call } from '../../request.ts';
 /** Time to wait for the creation of an internal topic, in ms. The client retries after that. */
 export const CREATION_MS = 5_000;
 
-/** Maximum number of transactional IDs in one request. */
-export const MAX_TRANSACTIONS = 1_000;
-
 /** Sends a request to the coordinator, which completes it even if the client disconnects. */
 export function asked<T extends TransactionReply['type']>(
   { transactions }: BrokerContext,

@@ -1,13 +1,16 @@
 // OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10 on, before by name.
 
-import { requests } from '@tidemark/api';
-import { errorTable } from '@tidemark/core';
+import { checkDuplicates, requests } from '@tidemark/api';
+import { errorTable, TidemarkError } from '@tidemark/core';
 import type { CommittedOffset, FetchOffsetsResponse } from '@tidemark/messages';
 import { offsetFetch } from '../../messages/offset-fetch.ts';
 import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
 
 const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, TOPIC_AUTHORIZATION_FAILED } = errorTable;
+
+/** Other requests get a turn after this many offsets. */
+const OFFSETS_PER_TURN = 10_000;
 
 type Request = RequestOf<typeof offsetFetch>;
 
@@ -102,9 +105,20 @@ const responseOf = (groups: readonly ReturnType<typeof groupAnswer>[]) => ({ ...
 export const offsetFetchHandler = serve(offsetFetch, {
   async handle(call, request) {
     const answers: ReturnType<typeof groupAnswer>[] = [];
-    for (const group of groupsOf(request, call.version)) {
+    const groups = groupsOf(request, call.version);
+    const error = checkDuplicates(
+      groups.map(({ groupId }) => groupId),
+      'groups',
+    );
+    if (error !== undefined) throw TidemarkError.from(error);
+    let offsetsInTurn = 0;
+    for (const group of groups) {
       const fetched = await fetchGroup(call, group, request.requireStable);
       answers.push(groupAnswer(group, fetched, call.version));
+      offsetsInTurn += 1 + (fetched.offsets?.length ?? 0);
+      if (offsetsInTurn < OFFSETS_PER_TURN) continue;
+      offsetsInTurn = 0;
+      await new Promise<void>((resolve) => call.context.clock.setTimer(0, resolve));
     }
     return responseOf(answers);
   },

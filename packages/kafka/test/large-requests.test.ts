@@ -1,0 +1,120 @@
+// Kafka's clients put all groups, partitions or filters of a call into one request and cannot split it.
+
+import { expect } from 'chai';
+import type { TestBroker } from '../../broker/test/harness.ts';
+import * as apis from '../src/messages/index.ts';
+import { itemLimit } from '../src/server/item-limit.ts';
+import { KafkaClient, startWithContext } from './kafka-client.ts';
+
+const times = <T>(length: number, item: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => item(at));
+const codesOf = (results: readonly { readonly errorCode?: number | undefined }[]) => [
+  ...new Set(results.map(({ errorCode }) => errorCode)),
+];
+
+describe('large requests of Kafka clients', () => {
+  const ids = times(1_500, (at) => `id-${at}`);
+  let broker: TestBroker;
+  let client: KafkaClient;
+
+  before(async () => {
+    const started = await startWithContext({
+      'authorizer.class.name': 'StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+      'offsets.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
+    });
+    broker = started.broker;
+    client = await KafkaClient.connect(started.context);
+    const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+    await client.ask(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+  });
+
+  after(async () => {
+    client.close();
+    await broker.stop();
+  });
+
+  /** Repeats the request while the coordinator is loading. */
+  async function whenLoaded(send: () => Promise<Parameters<typeof codesOf>[0]>) {
+    for (;;) {
+      const codes = codesOf(await send());
+      if (!codes.some((code) => [14, 15, 16].includes(code!))) return codes;
+    }
+  }
+
+  it('find, describe and delete any number of groups', async () => {
+    const request = { keyType: 0, coordinatorKeys: ids };
+    expect(
+      await whenLoaded(async () => (await client.ask(apis.findCoordinator, 4, request)).coordinators!),
+    ).deep.equal([0]);
+    expect(
+      await whenLoaded(async () => (await client.ask(apis.describeGroups, 5, { groups: ids })).groups),
+    ).deep.equal([0]);
+    const { results } = await client.ask(apis.deleteGroups, 2, { groupsNames: ids });
+    expect(results.map(({ groupId }) => groupId)).deep.equal(ids);
+    expect(codesOf(results)).deep.equal([69]);
+  });
+
+  it('fetch the offsets of many partitions for many groups, but not of one group again and again', async () => {
+    const topics = [{ name: 'orders', partitionIndexes: times(150, (at) => at) }];
+    const groups = ids.map((groupId) => ({ groupId, topics }));
+    const fetched = await client.ask(apis.offsetFetch, 8, { groups } as never);
+    expect(fetched.groups.map((group) => group.topics[0]!.partitions.length)).deep.equal(ids.map(() => 150));
+    const repeated = ids.map(() => ({ groupId: 'same', topics: null }));
+    expect(codesOf((await client.ask(apis.offsetFetch, 8, { groups: repeated } as never)).groups)).deep.equal(
+      [42],
+    );
+  });
+
+  it('find and describe any number of transactional IDs', async () => {
+    const request = { keyType: 1, coordinatorKeys: ids };
+    expect(
+      await whenLoaded(async () => (await client.ask(apis.findCoordinator, 4, request)).coordinators!),
+    ).deep.equal([0]);
+    const describeAll = async (transactionalIds: readonly string[]) =>
+      (await client.ask(apis.describeTransactions, 0, { transactionalIds })).transactionStates;
+    expect(await whenLoaded(() => describeAll(ids))).deep.equal([105]);
+    expect(codesOf(await describeAll(ids.map(() => 'same')))).deep.equal([42]);
+  });
+
+  it('fetch more than 10,000 partitions', async () => {
+    const partitions = times(12_000, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
+    const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics: [{ topic: 'orders', partitions }] };
+    const { responses } = await client.ask(apis.fetch, 4, request as never);
+    expect(codesOf(responses[0]!.partitions)).deep.equal([0, 3]);
+  });
+
+  it('delete ACLs with one filter each', async () => {
+    const rest = { host: '*', operation: 3, permissionType: 3 };
+    const creations = ids.map((resourceName) => ({
+      resourceType: 2,
+      resourceName,
+      resourcePatternType: 3,
+      principal: 'User:ann',
+      ...rest,
+    }));
+    await client.ask(apis.createAcls, 3, { creations });
+    const any = {
+      resourceTypeFilter: 1,
+      resourceNameFilter: null,
+      patternTypeFilter: 1,
+      principalFilter: null,
+      hostFilter: null,
+      operation: 1,
+      permissionType: 1,
+    };
+    const filters = [...ids.slice(2).map((resourceNameFilter) => ({ ...any, resourceNameFilter })), any, any];
+    const { filterResults } = await client.ask(apis.deleteAcls, 3, { filters });
+    expect(filterResults.map(({ matchingAcls }) => matchingAcls.length)).deep.equal([
+      ...ids.slice(2).map(() => 1),
+      2,
+      0,
+    ]);
+    expect(filterResults[0]!.matchingAcls[0]!.resourceName).equal('id-2');
+  });
+
+  it('may reassign every partition of the cluster', () => {
+    expect(itemLimit(apis.alterPartitionReassignments.key, 100_000)).above(100_000 * 5);
+  });
+});
