@@ -17,7 +17,10 @@ describe('the admin requests of the Kafka protocol', () => {
   let client: KafkaClient;
 
   before(async () => {
-    ({ broker, context } = await startWithContext());
+    ({ broker, context } = await startWithContext({
+      'authorizer.class.name': 'StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    }));
     client = await KafkaClient.connect(context);
   });
 

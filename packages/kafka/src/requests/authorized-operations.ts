@@ -1,6 +1,7 @@
 // The operations that a client may perform on a resource, as a bit field (KIP-430).
 
 import type { BrokerContext, Caller } from '@tidemark/api';
+import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { aclOperations, type AclOperation, type AclResourceType } from '@tidemark/core';
 
 /** Means that the client did not ask. */
@@ -34,3 +35,9 @@ export const authorizedOperations = (
   OPERATIONS[type]
     .filter((operation) => authorizer.allows(caller, operation, type, name))
     .reduce((bits, operation) => bits | (1 << operationCode(operation)), 0);
+
+/** As in Kafka, a client that may not describe the cluster gets none. */
+export const clusterOperations = (context: Pick<BrokerContext, 'authorizer'>, caller: Caller): number =>
+  context.authorizer.allows(caller, 'describe', 'cluster', CLUSTER_RESOURCE)
+    ? authorizedOperations(context, caller, 'cluster', CLUSTER_RESOURCE)
+    : 0;

@@ -5,6 +5,7 @@ import { errorTable } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
 import { metadata } from '../messages/metadata.ts';
 import { errorCode, serve } from '../server/handler.ts';
+import { authorizedOperations, clusterOperations, NOT_ASKED } from './authorized-operations.ts';
 import { brokersOf, controllerFor } from './brokers.ts';
 
 const LEADER_NOT_AVAILABLE = errorTable.LEADER_NOT_AVAILABLE.code;
@@ -27,7 +28,8 @@ const topicAnswer = ({
 });
 
 export const metadataHandler = serve(metadata, {
-  async handle({ run, version }, { topics, allowAutoTopicCreation }) {
+  async handle({ run, version, context, caller }, request) {
+    const { topics, allowAutoTopicCreation } = request;
     // Version 0 has no null: an empty list means all topics.
     const isAll = topics === null || (version === 0 && topics.length === 0);
     const response = await run(requests.getMetadata, {
@@ -41,7 +43,16 @@ export const metadataHandler = serve(metadata, {
         .map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
       clusterId: response.clusterId ?? null,
       controllerId: controllerFor(response),
-      topics: (response.topics ?? []).map(topicAnswer),
+      topics: (response.topics ?? []).map((topic) => ({
+        ...topicAnswer(topic),
+        topicAuthorizedOperations:
+          request.includeTopicAuthorizedOperations && topic.error == null
+            ? authorizedOperations(context, caller, 'topic', topic.name ?? '')
+            : NOT_ASKED,
+      })),
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? clusterOperations(context, caller)
+        : NOT_ASKED,
       errorCode: 0,
     };
   },

@@ -5,9 +5,11 @@ import { deleteAcls } from '../../messages/delete-acls.ts';
 import { serve } from '../../server/handler.ts';
 import { aclCodes, aclFilterOf } from './acl-codes.ts';
 import { errorOf } from './partition-errors.ts';
+import { requireAuthorizer } from './require-authorizer.ts';
 
 export const deleteAclsHandler = serve(deleteAcls, {
-  async handle({ run }, { filters }) {
+  async handle({ run, context }, { filters }) {
+    requireAuthorizer(context);
     const { results = [] } = await run(requests.deleteAcls, { filters: filters.map(aclFilterOf) });
     return {
       filterResults: results.map(({ error, deleted = [] }) => ({

@@ -5,9 +5,11 @@ import { describeAcls } from '../../messages/describe-acls.ts';
 import { byTopic, serve } from '../../server/handler.ts';
 import { aclCodes, aclFilterOf } from './acl-codes.ts';
 import { errorOf } from './partition-errors.ts';
+import { requireAuthorizer } from './require-authorizer.ts';
 
 export const describeAclsHandler = serve(describeAcls, {
-  async handle({ run }, request) {
+  async handle({ run, context }, request) {
+    requireAuthorizer(context);
     const { error, acls = [] } = await run(requests.describeAcls, { filter: aclFilterOf(request) });
     const resources = byTopic(
       acls.map(aclCodes),

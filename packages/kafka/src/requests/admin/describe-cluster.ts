@@ -1,11 +1,10 @@
 // DescribeCluster (KIP-700).
 
 import { requests } from '@tidemark/api';
-import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import { describeCluster } from '../../messages/describe-cluster.ts';
 import { errorCode, serve } from '../../server/handler.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { brokersOf, controllerFor } from '../brokers.ts';
 
 const BROKERS = 1;
@@ -28,7 +27,7 @@ export const describeClusterHandler = serve(describeCluster, {
         .filter(({ isFenced }) => includeFencedBrokers || !isFenced)
         .map(({ id, ...broker }) => ({ brokerId: id, ...broker })),
       clusterAuthorizedOperations: includeClusterAuthorizedOperations
-        ? authorizedOperations(context, caller, 'cluster', CLUSTER_RESOURCE)
+        ? clusterOperations(context, caller)
         : NOT_ASKED,
     };
   },

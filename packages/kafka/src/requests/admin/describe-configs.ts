@@ -19,14 +19,14 @@ export const describeConfigsHandler = serve(describeConfigs, {
     return {
       results: results.map(({ error, entries = [] }, at) => {
         const resource = resources[at]!;
-        const { configurationKeys: keys } = resource;
+        const keys = new Set(resource.configurationKeys);
         // Tools describe client metrics. There are none, which is no error.
         const isEmpty = unsupported(resource, error) !== undefined && resource.resourceType !== BROKER_LOGGER;
         return {
           ...resourceResult(resource, isEmpty ? undefined : error),
-          // Each resource has its own keys. Unknown ones are ignored.
+          // Each resource has its own keys. Unknown ones are ignored, and none means all.
           configs: entries
-            .filter(({ name = '' }) => keys === null || keys.includes(name))
+            .filter(({ name = '' }) => keys.size === 0 || keys.has(name))
             .map((entry) => {
               const { documentation, ...shown } = configEntry(entry);
               return {
