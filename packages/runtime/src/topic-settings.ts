@@ -2,6 +2,7 @@
 
 import {
   minInsyncReplicas,
+  NO_LIMIT,
   throttledReplicas,
   type ThrottledReplicas,
   type TopicConfig,
@@ -30,14 +31,16 @@ export interface TopicSettings {
 /** `producerIdExpirationMs` is the broker's `producer.id.expiration.ms`. Topics cannot override it. */
 export function topicSettings(config: TopicConfig, producerIdExpirationMs: number): TopicSettings {
   const cleanupPolicy = cleanupPolicyOf(config.get('cleanup.policy'));
+  // A topic with neither policy keeps all records, as in Kafka.
+  const keepsAll = config.get('cleanup.policy').length === 0;
   return {
     log: {
       segmentBytes: config.get('segment.bytes'),
       segmentMs: config.get('segment.ms'),
       segmentIndexBytes: config.get('segment.index.bytes'),
       indexIntervalBytes: config.get('index.interval.bytes'),
-      retentionMs: config.get('retention.ms'),
-      retentionBytes: config.get('retention.bytes'),
+      retentionMs: keepsAll ? NO_LIMIT : config.get('retention.ms'),
+      retentionBytes: keepsAll ? NO_LIMIT : config.get('retention.bytes'),
       flushPolicy: config.get('flush.policy'),
       flushMessages: config.get('flush.messages'),
       flushMs: config.get('flush.ms'),
