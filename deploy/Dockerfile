@@ -43,14 +43,16 @@ COPY --from=dependencies /app/node_modules node_modules
 COPY --from=build /app/packages packages
 COPY LICENSE package.json deploy/healthcheck.js ./
 RUN ln -s /app/packages/cli/dist/main.js /usr/local/bin/tidemark \
- && install -d -o 1000 -g 1000 -m 750 /var/lib/tidemark
+ && install -d -o 1000 -g 1000 -m 750 /var/lib/tidemark /var/lib/kafka/data
 
 USER 1000:1000
 WORKDIR /var/lib/tidemark
 VOLUME /var/lib/tidemark
 # The environment variable of a setting is TIDEMARK_ and its name in capitals with "_" instead of ".". See docs/configuration.md.
+# The variables of the apache/kafka image work, too. KAFKA_LOG_DIR has the lowest precedence of all ways to set the directory, so it never
+# hides one that a variable or log.dirs in a mounted file names.
 ENV NODE_ENV=production \
-    TIDEMARK_LOG_DIRS=/var/lib/tidemark
+    KAFKA_LOG_DIR=/var/lib/tidemark
 # 9290: clients, 9291: other nodes, 9292: metrics and health, 9092: Kafka clients, if `listeners` has KAFKA
 EXPOSE 9290 9291 9292 9092
 STOPSIGNAL SIGTERM

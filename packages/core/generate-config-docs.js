@@ -81,6 +81,9 @@ with \`__\` and \`-\` with \`___\`, and add the prefix \`TIDEMARK_\`. For passwo
 to the path of a file that contains the value. A node does not start if a setting is unknown, out of range or in conflict with
 another one. It reports all such problems at once, with the place where each value was set.
 
+A \`server.properties\` of Kafka and the \`KAFKA_\` variables of its image work, too. Settings that only tune Kafka are ignored, each with
+a line in the log. See [migrating-from-kafka.md](migrating-from-kafka.md#reuse-the-configuration).
+
 ${section('Node', 'Settings of `tidemark server`.', brokerConfigs, true)}
 ${section('Topic', 'Set them when you create a topic, or later with `tidemark topic alter`. A topic without its own value uses the setting of the node.', topicConfigs)}
 ${section('Group', 'Set them with `tidemark group alter`, also before the group exists. A group without its own value uses the setting of the node.', groupConfigs)}

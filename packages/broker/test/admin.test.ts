@@ -144,9 +144,11 @@ describe('AdminService', () => {
     expect(replicas[1]?.error?.name).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  it('rejects min.insync.replicas above the replication factor', async () => {
+  it('limits min.insync.replicas to the replication factor', async () => {
     const { error } = await broker.createTopic('lonely', 1, { 'min.insync.replicas': '2' });
-    expect(error?.name).to.equal('INVALID_CONFIG');
+    expect(error).to.equal(null);
+    const produced = await broker.produce({ topic: 'lonely', batches: batchOf(['x']) });
+    expect(produced.error).to.equal(null);
   });
 });
 
@@ -179,7 +181,7 @@ describe('GetMetadata', () => {
 
   it('creates missing topics only with auto.create.topics.enable', async () => {
     const ask = async (of: TestBroker) =>
-      (await of.call(clusterService.GetMetadata, { topics: [{ name: 'wanted' }, { name: '__inner' }] }))
+      (await of.call(clusterService.GetMetadata, { topics: [{ name: 'wanted' }, { name: '__schedules' }] }))
         .topics;
     expect((await ask(broker)).map((each) => each.error?.name)).to.deep.equal([
       'UNKNOWN_TOPIC_OR_PARTITION',

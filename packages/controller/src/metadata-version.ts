@@ -10,6 +10,8 @@ import { METADATA_VERSION } from '@tidemark/core';
 export const formatLevels = {
   /** Everything that the first supported version reads. */
   initial: 1,
+  /** Stored settings with `flush.ms=0`, or with a `retention.bytes` below -1. */
+  kafkaConfigRanges: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

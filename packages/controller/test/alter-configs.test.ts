@@ -166,13 +166,24 @@ describe('altering configs', () => {
     });
   });
 
-  it('rejects unsatisfiable values and unknown keys with a hint', () => {
+  it('rejects unsupported values and unknown keys with a hint', () => {
     const cluster = TestCluster.withBrokers(2);
     cluster.create({ name: 'a', replicationFactor: 2 });
-    const refused = alter(cluster, topic('a'), { 'min.insync.replicas': '3' });
-    expect(refused).to.have.property('message').that.contains('replication factor (2)');
+    const refused = alter(cluster, topic('a'), { 'remote.storage.enable': 'true' });
+    expect(refused).to.have.property('message').that.contains('tiered storage is not supported');
     const unknown = alter(cluster, topic('a'), { 'retention.sm': '3' });
     expect(unknown).to.have.property('message').that.contains('Did you mean retention.ms?');
+  });
+
+  it('stores values in a form that all nodes at the level of the cluster can read', () => {
+    const stored = (level: number) => {
+      const cluster = TestCluster.withBrokers(1, { file: `metadata.version.initial=${level}` });
+      cluster.create({ name: 'a', configs: new Map([['retention.bytes', '-2']]) });
+      alter(cluster, topic('a'), { 'flush.ms': '0', 'cleanup.policy': 'compact, compact' });
+      return [...cluster.image.topicConfigs('a').values()].sort();
+    };
+    expect(stored(1)).to.deep.equal(['-1', '1', 'compact']);
+    expect(stored(2)).to.deep.equal(['-2', '0', 'compact']);
   });
 
   it('rejects duplicate resources and keys', () => {

@@ -139,6 +139,7 @@ export const errorTable = {
   REASSIGNMENT_IN_PROGRESS: spec(60, false, 'The partition is being reassigned.'),
   NON_EMPTY_GROUP: spec(68, false, 'The group has members.'),
   GROUP_ID_NOT_FOUND: spec(69, false, 'There is no group with this ID.'),
+  TOPIC_DELETION_DISABLED: spec(73, false, 'Topics cannot be deleted, because delete.topic.enable is false.'),
   FENCED_LEADER_EPOCH: spec(74, true, 'The leader epoch in the request is older than that of the partition.'),
   UNKNOWN_LEADER_EPOCH: spec(
     75,

@@ -1,5 +1,7 @@
 export * from './config/broker-configs.ts';
+export * from './config/broker-listeners.ts';
 export * from './config/broker-rules.ts';
+export { initialClusterId } from './config/kafka-compatibility.ts';
 export * from './config/client-configs.ts';
 export { parseOffsetReset, type OffsetReset } from './config/offset-reset.ts';
 export type { ConfigOverrides } from './config/overrides.ts';
@@ -14,6 +16,7 @@ export {
   type ConfigTable,
   configTable,
   specOf,
+  type IgnoredSetting,
 } from './config/config.ts';
 export * from './config/descriptor.ts';
 export * from './config/environment.ts';

@@ -22,13 +22,18 @@ const MAX_ADDRESSES = 10_000;
 const PEER_LISTENER = 'PEER';
 
 export class PeerDirectory {
-  readonly #configured: ReadonlyMap<NodeId, PeerEndpoint>;
+  readonly #configured = new Map<NodeId, PeerEndpoint>();
   readonly #latest = new Map<NodeId, PeerEndpoint>();
   #known: KnownPeers | undefined;
   #isDuplicate: (replica: ReplicaKey) => boolean = () => false;
 
   constructor(configured: readonly VoterAddress[]) {
-    this.#configured = new Map(configured.map(({ nodeId, endpoint }) => [nodeId, endpoint]));
+    this.configure(configured);
+  }
+
+  /** Adds voters from the configuration. */
+  configure(voters: readonly VoterAddress[]): void {
+    for (const { nodeId, endpoint } of voters) this.#configured.set(nodeId, endpoint);
   }
 
   /** From now on, ignores announcements of a second process with the node id of a working voter, which would cut that voter off. */

@@ -5,16 +5,22 @@ import type { Clock, Timer } from '@tidemark/core';
 
 export class PeriodicTask {
   readonly #clock: Clock;
-  readonly #intervalMs: number;
+  readonly #intervalMs: () => number;
   readonly #run: () => Promise<void>;
   readonly #onError: (cause: unknown) => void;
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #closed = false;
 
-  constructor(clock: Clock, intervalMs: number, run: () => Promise<void>, onError: (cause: unknown) => void) {
+  /** If `intervalMs` is a function, it is called before each pause. */
+  constructor(
+    clock: Clock,
+    intervalMs: number | (() => number),
+    run: () => Promise<void>,
+    onError: (cause: unknown) => void,
+  ) {
     this.#clock = clock;
-    this.#intervalMs = intervalMs;
+    this.#intervalMs = typeof intervalMs === 'number' ? () => intervalMs : intervalMs;
     this.#run = run;
     this.#onError = onError;
     this.#arm();
@@ -22,7 +28,7 @@ export class PeriodicTask {
 
   #arm(): void {
     if (this.#closed) return;
-    this.#timer = this.#clock.setTimer(this.#intervalMs, () => {
+    this.#timer = this.#clock.setTimer(this.#intervalMs(), () => {
       this.#running = this.#run()
         .catch(this.#onError)
         .then(() => this.#arm());

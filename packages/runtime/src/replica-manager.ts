@@ -89,7 +89,7 @@ export interface ReplicaIntervals {
   /** `log.retention.check.interval.ms` */
   readonly retentionMs: number;
   /** `log.cleaner.backoff.ms`; Infinity if `log.cleaner.enable` is false. */
-  readonly cleanMs: number;
+  readonly cleanMs: number | ((image: MetadataImage) => number);
   /** `log.flush.offset.checkpoint.interval.ms` */
   readonly checkpointMs: number;
   /** `replica.high.watermark.checkpoint.interval.ms` */
@@ -268,11 +268,16 @@ export class ReplicaManager implements TransactionPartitions {
     this.#hosted.apply(metadata.image);
     await this.#hosted.settled();
     if (this.#isOver()) return;
-    const every = (intervalMs: number, doing: string, run: () => Promise<void>): void => {
+    const every = (intervalMs: number | (() => number), doing: string, run: () => Promise<void>): void => {
       this.#tasks.push(new PeriodicTask(clock, intervalMs, run, (cause) => onError(cause, doing)));
     };
     every(intervals.retentionMs, 'retention', () => this.#retain());
-    if (intervals.cleanMs !== Infinity) every(intervals.cleanMs, 'cleaning', () => this.#clean());
+    const { cleanMs } = intervals;
+    if (cleanMs !== Infinity) {
+      every(typeof cleanMs === 'number' ? cleanMs : () => cleanMs(metadata.image), 'cleaning', () =>
+        this.#clean(),
+      );
+    }
     every(intervals.checkpointMs, 'checkpoint', () => this.#options.folder.checkpoint());
     every(intervals.highWatermarkMs, 'high watermark checkpoint', () => this.#saveHighWatermarks());
     every(REPORT_OFFLINE_MS, 'checking for replicas that are not open', () => {

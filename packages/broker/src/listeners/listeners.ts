@@ -7,6 +7,7 @@ import {
   advertisedListeners,
   brokerAdvertisedListeners,
   brokerListeners,
+  configuredName,
   hostAndPort,
   listenerConfig,
   type BrokerConfig,
@@ -92,7 +93,7 @@ export function receiveMemories(config: BrokerConfig): ReceiveMemories {
 
 function bindFailure(listener: Listener, cause: unknown): StartupError {
   const { code } = cause as NodeJS.ErrnoException;
-  const where = `${listener.name} ${hostAndPort(listener.host, listener.port)}`;
+  const where = `${configuredName(listener)} ${hostAndPort(listener.host, listener.port)}`;
   const key = 'set another port in `listeners`';
   switch (code ?? '') {
     case 'EADDRINUSE':
@@ -167,6 +168,15 @@ export class Listeners {
       hostname(),
       this.ports,
     );
+  }
+
+  /** Applies `max.connections` and `max.connections.per.ip` to new connections of clients. PEER keeps the limits of the start. */
+  limitConnections(config: BrokerConfig): void {
+    const counts = {
+      maxConnections: config.get('max.connections'),
+      maxConnectionsPerIp: config.get('max.connections.per.ip'),
+    };
+    for (const { grpc, kafka } of this.#clients) (grpc ?? kafka)?.limitConnections(counts);
   }
 
   /** Throttles new connections of clients. */
@@ -244,13 +254,13 @@ async function bindOne(
   received: ReceiveMemories,
   fetchSessions: FetchSessionCache,
 ): Promise<Bound> {
-  const { host, port, kind } = listener;
+  const { kind } = listener;
   const unused = { grpc: undefined, kafka: undefined, peer: undefined, http: undefined, tls: undefined };
   const onNotAccepted = (cause: Error): void =>
     options.log.error({ listener: listener.name, err: cause }, NOT_ACCEPTED);
   if (kind === 'HTTP') {
     const http = new HttpListener({ ...options.http, onNotAccepted });
-    return { ...unused, listener, port: await bindTo(listener, () => http.listen(host, port)), http };
+    return { ...unused, listener, port: await bindTo(listener, http), http };
   }
   const { config, clock, log } = options;
   const tls = openListenerTls(config, {
@@ -267,7 +277,7 @@ async function bindOne(
       ...unused,
       listener,
       ...protocol,
-      port: await bindTo(listener, () => server.listen(host, port)),
+      port: await bindTo(listener, server),
       tls,
     };
   } catch (thrown) {
@@ -309,10 +319,15 @@ function tlsOptions(
   };
 }
 
-async function bindTo(listener: Listener, listen: () => Promise<number>): Promise<number> {
+async function bindTo(
+  listener: Listener,
+  server: { listen(host: string, port: number): Promise<number> },
+): Promise<number> {
+  const { host, port, isImplicit = false } = listener;
   try {
-    return await listen();
+    return await server.listen(host, port);
   } catch (cause) {
+    if (isImplicit && port !== 0) return bindTo({ ...listener, port: 0 }, server);
     throw bindFailure(listener, cause);
   }
 }

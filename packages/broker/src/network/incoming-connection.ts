@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Clock, NodeId, Timer } from '@tidemark/core';
 import { plainAddress, type Received, type ReceiveMemory } from '@tidemark/rpc';
 import { FrameReader } from './frame-reader.ts';
-import { encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
+import { ANY_NODE, encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
 
 /** Time limit for the handshake, in ms. Nodes give up earlier and try again. */
@@ -100,6 +100,10 @@ export class IncomingConnection implements Received {
     if (hello === undefined) return;
     // The other node needs this to report a wrong address or version. It gets the answer even if this node closes the connection.
     socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
+    if (hello.to === ANY_NODE) {
+      this.close();
+      return;
+    }
     const fault = helloFault(hello, self);
     if (fault !== undefined) {
       this.#refuse(fault);

@@ -16,12 +16,13 @@ import {
   type PeerConnection,
   type TlsConnectionOptions,
 } from '@tidemark/rpc';
-import type { PeerDirectory } from '@tidemark/runtime';
+import type { NodePorts, PeerDirectory } from '@tidemark/runtime';
 import type { Logger } from 'pino';
 import type { Listeners } from '../listeners/listeners.ts';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { nodeCheck } from '../security/certificate-principals.ts';
 import { RefusalLog } from '../security/refusal-log.ts';
+import { identifyPeer } from './identify-peer.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from './peer-limits.ts';
 import { TcpNetwork, type TcpNetworkOptions } from './tcp-network.ts';
@@ -67,6 +68,14 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
   return network;
 }
 
+/** Asks other nodes for their IDs, with the same security as other connections to them. */
+export function peerIdentifier(
+  options: Pick<PeerNetworkOptions, 'config' | 'clock' | 'listeners'>,
+): NodePorts['identifyPeer'] {
+  const self = options.config.get('node.id') as NodeId;
+  return (endpoint) => identifyPeer({ self, clock: options.clock, secure: securing(options) }, endpoint);
+}
+
 /** Accepts all connections if the PEER listener does not use TLS. */
 function certificateCheck(config: BrokerConfig): (peer: PeerConnection) => boolean {
   if (!isTls(listenerProtocol(config, 'PEER'))) return () => true;
@@ -78,7 +87,7 @@ function certificateCheck(config: BrokerConfig): (peer: PeerConnection) => boole
 }
 
 /** The TLS handshake with this node's certificate. Undefined if the PEER listener does not use TLS. */
-function securing(options: PeerNetworkOptions): TcpNetworkOptions['secure'] {
+function securing(options: Pick<PeerNetworkOptions, 'config' | 'listeners'>): TcpNetworkOptions['secure'] {
   const tls = peerTlsOf(options);
   return tls && ((socket, host) => secureConnection(tls, socket, host));
 }

@@ -36,6 +36,10 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const { config } = resolved;
   const log = createLogger(config.get('logging.level'), { node: config.get('node.id') });
   log.info({ settings: settingsGiven(config) }, 'configuration');
+  for (const { name, source, reason } of resolved.ignored) {
+    // The name is part of the message, because the log limits repetitions of the same message.
+    log.info({ source: source.where }, `${name} is ignored. ${reason}`);
+  }
   const dying = (cause: unknown): never => {
     log.fatal({ err: cause }, 'the process exits because of a bug');
     process.exit(EXIT_BUG);

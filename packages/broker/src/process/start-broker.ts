@@ -3,6 +3,7 @@
 
 import { join, resolve } from 'node:path';
 import {
+  brokerConfigWith,
   type BrokerConfig,
   type BrokerId,
   type Clock,
@@ -30,7 +31,7 @@ import { NodeClock } from './node-clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { NodePrng } from './node-prng.ts';
 import { PeerCalls } from '../network/peer-calls.ts';
-import { openPeerNetwork } from '../network/peer-network.ts';
+import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
 import type { TcpNetwork } from '../network/tcp-network.ts';
 import { Readiness } from '../listeners/readiness.ts';
 import { RequestServer } from '../request-server.ts';
@@ -124,6 +125,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
           );
           return network;
         },
+        identifyPeer: peerIdentifier({ config, clock, listeners }),
         advertised: listeners.advertised,
         observer: {
           replicas: tracing.beside(replication),
@@ -145,6 +147,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       received: listeners.received,
       folder,
     });
+    followConnectionLimits(config, node, listeners);
     server.serve(listeners, health);
     const serving = new ServingWatch({
       clock,
@@ -182,4 +185,16 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await listeners.close(0);
     throw thrown;
   }
+}
+
+/** Applies the dynamic connection limits now and after each change of the metadata. */
+function followConnectionLimits(
+  config: BrokerConfig,
+  { self, metadata }: Pick<Awaited<ReturnType<typeof openNode>>, 'self' | 'metadata'>,
+  listeners: Listeners,
+): void {
+  const apply = (image: typeof metadata.image): void =>
+    listeners.limitConnections(brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self)));
+  apply(metadata.image);
+  metadata.onImage(apply);
 }

@@ -18,7 +18,8 @@ export function declareServer(host: Host, program: Command): void {
       'after',
       `
 Every setting also has an environment variable: TIDEMARK_ plus the name in capitals, with "." as "_", "_" as "__" and "-" as "___",
-e.g. TIDEMARK_LOG_DIRS. --set overrides the environment, which overrides the file.`,
+e.g. TIDEMARK_LOG_DIRS. --set overrides the environment, which overrides the file. A server.properties of Kafka and
+the KAFKA_ variables of its image work, too.`,
     );
   runs(host, server, async () => (await import('../commands/server/server.ts')).runServer);
 

@@ -14,7 +14,6 @@ import {
   groupConfigs,
   listOf,
   optional,
-  plainConfigText,
   specOf,
   struct,
   text,
@@ -32,6 +31,7 @@ import type { MetadataRecord } from '../metadata-record.ts';
 import { checkGroupFilter } from '../group-filter.ts';
 import { changePartition } from '../partition-change.ts';
 import { topicsOf } from '../partition-settling.ts';
+import { storedConfigText } from '../stored-config.ts';
 import { TopicRules } from '../topic-rules.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
@@ -101,7 +101,7 @@ export const alterConfigs = command({
         all.push(change);
       }
       if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
-      const altered = alter(target, all);
+      const altered = alter(image, target, all);
       if (!altered.ok) return { ...altered, resource };
       records.push(...altered.records);
       return { ok: true, resource };
@@ -134,12 +134,11 @@ function findTarget({ type, name }: ConfigResource, image: MetadataImage): Targe
   if (type === 'topic') {
     const topic = image.topicByName(name);
     if (topic === undefined) return failure('UNKNOWN_TOPIC_OR_PARTITION', `Topic ${name} does not exist.`);
-    const factor = Math.min(...topic.partitions.map(({ replicas }) => replicas.length));
     return {
       table: topicConfigs,
       current: topic.configs,
       check: (overrides) => [
-        ...checkTopicOverrides(overrides, factor),
+        ...checkTopicOverrides(overrides),
         ...checkInternalTopicOverrides(name, overrides),
       ],
       record: (key, value) => ({ type: 'topicConfig', topicId: topic.id, name: key, value }),
@@ -220,6 +219,7 @@ function unnamed({ current }: Target, changes: readonly ConfigChange[]): readonl
 }
 
 function alter(
+  image: MetadataImage,
   { table, current, check, record }: Target,
   changes: readonly ConfigChange[],
 ): { readonly ok: true; readonly records: readonly MetadataRecord[] } | Failure {
@@ -229,7 +229,7 @@ function alter(
   for (const { name, value } of changes) {
     if (names.has(name)) return failure('INVALID_REQUEST', `The request changes ${name} more than once.`);
     names.add(name);
-    const text = value === undefined ? undefined : plainConfigText(specOf(table, name), value);
+    const text = value === undefined ? undefined : storedConfigText(image, table, name, value);
     if (text === current.get(name)) continue;
     if (text === undefined) next.delete(name);
     else next.set(name, text);

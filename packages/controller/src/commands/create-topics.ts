@@ -3,14 +3,13 @@
 
 import {
   checkTopicOverrides,
+  defaultReplicationFactor,
   describeProblems,
   failure,
   flag,
   isTopicName,
   listOf,
   optional,
-  plainConfigText,
-  specOf,
   struct,
   text,
   topicConfigs,
@@ -33,6 +32,7 @@ import {
   replicaAssignments,
   type Placement,
 } from '../replica-assignment.ts';
+import { storedConfigText } from '../stored-config.ts';
 import { command, handled, type CommandContext, type CommandOf, type ResponseOf } from './command.ts';
 
 const newTopic = struct({
@@ -94,7 +94,7 @@ export const createTopics = command({
       if (!placement.ok) return { ...placement, name };
       const { replicas } = placement;
       const replicationFactor = replicas[0]!.length;
-      const problems = checkTopicOverrides(topic.configs, replicationFactor);
+      const problems = checkTopicOverrides(topic.configs);
       if (problems.length > 0) return { ...failure('INVALID_CONFIG', describeProblems(problems)), name };
 
       quota.take(replicas.length);
@@ -108,7 +108,7 @@ export const createTopics = command({
       drawn.add(topicId);
       records.push({ type: 'topic', topicId, name: name as TopicName });
       for (const [key, value] of topic.configs) {
-        const plain = plainConfigText(specOf(topicConfigs, key), value);
+        const plain = storedConfigText(context.image, topicConfigs, key, value);
         records.push({ type: 'topicConfig', topicId, name: key, value: plain });
       }
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));
@@ -173,15 +173,12 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
   // Check the quota first, so that a request for 2^31 partitions is rejected without computing the placement.
   return (
     quota.wouldRefuse(count) ??
-    automaticPlacement(context, count, replicationFactor || defaultFactor(context))
+    automaticPlacement(
+      context,
+      count,
+      replicationFactor || defaultReplicationFactor(config, image.brokers().length),
+    )
   );
-}
-
-/** The configured value. The default is 3, limited to the number of brokers. */
-function defaultFactor({ config, image }: CommandContext): number {
-  const factor = config.get('default.replication.factor');
-  if (config.isSet('default.replication.factor')) return factor;
-  return Math.max(1, Math.min(factor, image.brokers().length));
 }
 
 /** Generates an unused random UUID (RFC 9562, version 4). It must not start with "-", which shells would treat as an option. */

@@ -29,8 +29,10 @@ export const deleteTopics = command({
   code: 12,
   fields: { topics: listOf(deleteTopic) },
   response: { topics: listOf(topicResult) },
-  handle: ({ topics }, { image }) => {
-    const found = topics.map((topic) => findTopic(topic, image));
+  handle: ({ topics }, { image, config }) => {
+    const found = topics.map((topic) =>
+      config.get('delete.topic.enable') ? findTopic(topic, image) : failure('TOPIC_DELETION_DISABLED'),
+    );
     const times = new Map<TopicId, number>();
     for (const topic of found) if ('id' in topic) times.set(topic.id, (times.get(topic.id) ?? 0) + 1);
     const results = found.map((topic, index): TypeOf<typeof topicResult> => {

@@ -1,9 +1,10 @@
 // The settings of a node (`tidemark server`). Names and defaults are Kafka's, except where Kafka's defaults can lose data
 // (default.replication.factor, min.insync.replicas, flush.policy, auto.create.topics.enable) or memory use would be unbounded.
-// The table contains only settings that have an effect.
+// The table contains only settings that have an effect; kafka-settings.ts has Kafka's other ones.
 
 import { type Config } from './config.ts';
 import { boolean, double, int, list, long, oneOf, string, type ConfigValue } from './descriptor.ts';
+import { aliasSpecs } from './kafka-aliases.ts';
 import { checkListeners } from './listeners.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { groupSpecs } from './group-configs.ts';
@@ -35,11 +36,17 @@ const nodeSpecs = {
   }),
   listeners: list(['CLIENT://0.0.0.0:9290', 'PEER://0.0.0.0:9291', 'HTTP://0.0.0.0:9292'], {
     check: listenerCheck,
-    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
+    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
   }),
   'advertised.listeners': list([], {
     check: listenerCheck,
     doc: 'The addresses that clients and other nodes use to connect, by listener name. Set them if the addresses in `listeners` are not reachable from outside, for example in a container. By default, the address in `listeners` is advertised, or the host name of the machine if the listener is bound to all interfaces. Port 0 stands for the actual port.',
+  }),
+  'controller.listener.names': list([], {
+    doc: 'For configurations of Kafka: the name of the listener that serves as PEER. If it is set, all other names except HTTP, GRPC and GRPC_<SUFFIX> serve Kafka clients, even CLIENT. See docs/migrating-from-kafka.md.',
+  }),
+  'inter.broker.listener.name': string('', {
+    doc: 'For configurations of Kafka: a broker without a controller listener opens PEER on the host of this listener. Brokers always replicate on PEER. If this listener is secured, PEER must use TLS.',
   }),
   'log.dirs': list(['tidemark-data'], {
     doc: 'The directory for partitions and metadata, relative to the working directory. This version supports only one.',
@@ -76,7 +83,11 @@ const topicDefaultSpecs = {
     derivedDefault: '2 if the replication factor is 3 or more, otherwise 1',
     doc: 'The number of in-sync replicas, including the leader, that must have a batch before it is acknowledged with acks=all. If the partition has fewer replicas, all of them are required.',
   }),
+  'delete.topic.enable': boolean(true, {
+    doc: 'Whether topics can be deleted. Set it on all nodes.',
+  }),
   'auto.create.topics.enable': boolean(false, {
+    derivedDefault: '`false`, or `true` as in Kafka if the listeners have Kafka’s names',
     doc: 'Whether producing to a topic that does not exist creates it. Disabled by default, so that a misspelled topic name causes an error.',
   }),
   'max.partitions.per.request': int(10_000, {
@@ -117,6 +128,7 @@ const logSpecs = {
   'log.retention.bytes': long(NO_LIMIT, {
     min: -1,
     noLimit: -1,
+    anyNegative: true,
     unit: 'bytes',
     topicOverride: 'retention.bytes',
     dynamic: true,
@@ -137,7 +149,7 @@ const logSpecs = {
     values: ['delete', 'compact'],
     topicOverride: 'cleanup.policy',
     dynamic: true,
-    doc: 'What to do with old records: `delete` removes them according to the retention settings, `compact` keeps the last record of each key, `delete,compact` does both. Compacted topics reject records without a key.',
+    doc: 'What to do with old records: `delete` removes them according to the retention settings, `compact` keeps the last record of each key, `delete,compact` does both, and an empty list keeps all records. Compacted topics reject records without a key.',
   }),
   'log.cleaner.enable': boolean(true, {
     doc: 'Whether to clean compacted topics. If disabled, they grow without limit.',
@@ -153,6 +165,7 @@ const logSpecs = {
     doc: 'The maximum rate at which the cleaner reads and writes, in bytes per second. Lower it if cleaning slows down clients.',
   }),
   'log.cleaner.backoff.ms': long(15_000, {
+    dynamic: true,
     min: 1,
     unit: 'ms',
     doc: 'How long the cleaner waits before it checks again if there is nothing to clean.',
@@ -202,7 +215,6 @@ const logSpecs = {
     doc: 'With flush.policy=os, the number of records after which the log is flushed to disk.',
   }),
   'log.flush.interval.ms': long(NO_LIMIT, {
-    min: 1,
     unit: 'ms',
     topicOverride: 'flush.ms',
     dynamic: true,
@@ -362,10 +374,12 @@ const networkSpecs = {
     doc: 'The maximum number of fetch sessions of Kafka clients. With a session, consumers do not repeat all their partitions in every request. Others name them each time. 0 disables fetch sessions.',
   }),
   'max.connections': int(10_000, {
+    dynamic: true,
     min: 1,
     doc: 'The maximum number of connections per listener. Additional connections are closed immediately.',
   }),
   'max.connections.per.ip': int(2 ** 31 - 1, {
+    dynamic: true,
     min: 1,
     doc: 'The maximum number of connections from one IP address per listener. Additional connections are closed immediately.',
   }),
@@ -378,6 +392,7 @@ const networkSpecs = {
 
 export const brokerSpecs = {
   ...nodeSpecs,
+  ...aliasSpecs,
   ...clusterSpecs,
   ...topicDefaultSpecs,
   ...logSpecs,

@@ -2,10 +2,14 @@
 
 import { configTable, type Config, type ConfigRule } from './config.ts';
 import { type ConfigSpec } from './descriptor.ts';
-import { isWildcardHost, listenersOf, type Listener } from './listeners.ts';
-import { roleListenersRule, roleRule, sessionRule } from './node-role.ts';
+import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
+import { aliasDefaults, aliasRule } from './kafka-aliases.ts';
+import { kafkaCompatibility } from './kafka-compatibility.ts';
+import { kafkaSpecOf } from './kafka-settings.ts';
+import { advertisedRule, listenerNamesRule } from './listener-rules.ts';
+import { nodeRole, roleListenersRule, roleRule, sessionRule } from './node-role.ts';
 import type { ConfigProblem } from './problem.ts';
-import { listenerSpecOf, securityElsewhere } from './security-configs.ts';
+import { listenerSpecOf } from './security-configs.ts';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
 import { securityRule } from './security-rules.ts';
 
@@ -36,33 +40,15 @@ const groupRules: readonly ConfigRule<BrokerSpecs>[] = [
   },
 ];
 
-/** Returns the parsed value of `listeners`. */
-export function brokerListeners(config: BrokerConfig): readonly Listener[] {
-  return listenersOf(config.get('listeners'));
-}
-
-/** Returns the parsed value of `advertised.listeners`. `advertisedListeners` adds the defaults for missing listeners. */
-export function brokerAdvertisedListeners(config: BrokerConfig): readonly Listener[] {
-  return listenersOf(config.get('advertised.listeners'));
-}
-
 const rules: readonly ConfigRule<BrokerSpecs>[] = [
-  (config) =>
-    config.get('min.insync.replicas') <= config.get('default.replication.factor')
-      ? []
-      : [
-          config.problem(
-            'min.insync.replicas',
-            `is above default.replication.factor (${config.get('default.replication.factor')}), so no write with acks=all could be acknowledged`,
-            'Lower it, or raise default.replication.factor.',
-          ),
-        ],
+  aliasRule,
   roleRule,
   sessionRule,
   (config) =>
     config.get('log.dirs').length === 1
       ? []
       : [config.problem('log.dirs', 'this version supports exactly one log directory', 'Set one directory.')],
+  listenerNamesRule,
   roleListenersRule,
   advertisedRule,
   ...groupRules,
@@ -97,31 +83,6 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
     ),
 ];
 
-function advertisedRule(config: BrokerConfig): readonly ConfigProblem[] {
-  const names = brokerListeners(config).map(({ name }) => name);
-  return brokerAdvertisedListeners(config).flatMap(({ name, host }) => {
-    if (!names.includes(name)) {
-      const cause = `${name} is not among listeners (${names.join(', ')})`;
-      return [
-        config.problem(
-          'advertised.listeners',
-          cause,
-          `Add ${name} to listeners, or remove it from advertised.listeners.`,
-        ),
-      ];
-    }
-    if (!isWildcardHost(host)) return [];
-    const cause = `${name} advertises "${host}", which clients cannot connect to`;
-    return [
-      config.problem(
-        'advertised.listeners',
-        cause,
-        'Set the host name or address at which clients can reach this node.',
-      ),
-    ];
-  });
-}
-
 type SizeKey =
   | 'socket.request.max.bytes'
   | 'max.inflated.batch.bytes'
@@ -141,16 +102,50 @@ function atLeast(
   return [config.problem(larger, cause, `Raise it to ${config.get(smaller)} or more, or lower ${smaller}.`)];
 }
 
-export const brokerConfigs = configTable<BrokerSpecs>({
+/** A limit that Kafka does not have grows with the size that it must hold. */
+const defaultOrSize =
+  (limit: SizeKey, size: SizeKey) =>
+  (config: BrokerConfig): number =>
+    Math.max(brokerSpecs[limit].default as number, config.get(size));
+
+/** A single-node cluster can only have one replica. */
+const oneIfAlone =
+  (otherwise: number) =>
+  (config: BrokerConfig): number =>
+    nodeRole(config).membership === 'alone' ? 1 : otherwise;
+
+const keys = {
   title: 'broker',
   specs: brokerSpecs,
+  family: (name: string) => listenerSpecOf(name) ?? kafkaSpecOf(name),
+};
+
+export const brokerConfigs = configTable<BrokerSpecs>({
+  ...keys,
+  compatibility: kafkaCompatibility(keys),
   derived: {
+    ...aliasDefaults,
+    listeners: (config) =>
+      isKafkaConfig(config)
+        ? defaultKafkaListeners(config)
+        : (brokerSpecs.listeners.default as readonly string[]),
+    'auto.create.topics.enable': isKafkaConfig,
+    'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
+    'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
+    'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
+    'offsets.topic.replication.factor': oneIfAlone(3),
+    'transaction.state.log.replication.factor': oneIfAlone(3),
+    'transaction.state.log.min.isr': oneIfAlone(2),
+    'share.coordinator.state.topic.replication.factor': oneIfAlone(3),
+    'share.coordinator.state.topic.min.isr': oneIfAlone(2),
+    // A configuration of Kafka cannot name this topic, and may have fewer than three brokers.
+    'schedules.topic.replication.factor': (config) =>
+      isKafkaConfig(config) ? config.get('offsets.topic.replication.factor') : oneIfAlone(3)(config),
+    'schedules.topic.min.isr': oneIfAlone(2),
     'min.insync.replicas': (config) => (config.get('default.replication.factor') >= 3 ? 2 : 1),
   },
   rules,
-  family: listenerSpecOf,
   elsewhere: {
-    ...securityElsewhere,
     ...Object.fromEntries(
       Object.entries(brokerSpecs).flatMap(([name, { topicOverride = name }]: [string, ConfigSpec]) =>
         topicOverride === name ? [] : [[topicOverride, `The broker setting is called ${name}.`]],
@@ -158,23 +153,7 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     ),
     'leader.replication.throttled.replicas': 'This is a topic setting; set it on the topic.',
     'follower.replication.throttled.replicas': 'This is a topic setting; set it on the topic.',
-    'broker.id': 'Use node.id.',
-    'log.dir': 'Use log.dirs.',
-    'log.retention.hours': 'Use log.retention.ms, in milliseconds.',
-    'log.retention.minutes': 'Use log.retention.ms, in milliseconds.',
-    'log.roll.hours': 'Use log.roll.ms, in milliseconds.',
     'zookeeper.connect': 'Tidemark does not use ZooKeeper; remove it.',
-    'inter.broker.listener.name': 'Nodes always use the PEER listener; remove it.',
-    'controller.listener.names': 'Controllers always use the PEER listener; remove it.',
-    'controller.quorum.bootstrap.servers':
-      'Use controller.quorum.voters, with the node ID of each voter: id@host:port.',
-    'controller.quorum.auto.join.enable':
-      'New controllers join as observers; make them voters with `tidemark quorum add-voter`.',
-    'initial.broker.registration.timeout.ms':
-      'A broker waits for the controllers without a time limit; remove it.',
-    'metadata.log.dir': 'The metadata log is in log.dirs; remove it.',
-    'metadata.log.segment.ms':
-      'Segments of the metadata log are limited by size only; use metadata.log.segment.bytes.',
     'controlled.shutdown.max.retries': 'Use controlled.shutdown.timeout.ms.',
     'controlled.shutdown.retry.backoff.ms': 'Use controlled.shutdown.timeout.ms.',
   },

@@ -23,7 +23,7 @@ export interface ConfigKeys {
   /** What the settings belong to, such as `broker` or `producer`. Used in error messages. */
   readonly title: string;
   readonly specs: ConfigSpecs;
-  /** Returns the spec of a setting with a prefix, such as `listener.name.<name>.`. Undefined for other names. */
+  /** Returns the spec of a setting outside `specs`: one with a prefix such as `listener.name.<name>.`, or one that is ignored. */
   readonly family?: (name: string) => ConfigSpec | undefined;
   /** Kafka settings that this version does not support, with what to do instead. */
   readonly elsewhere?: Readonly<Record<string, string>>;
@@ -33,9 +33,41 @@ export interface ConfigKeys {
 
 export interface ConfigTable<S extends ConfigSpecs> extends ConfigKeys {
   readonly specs: S;
-  /** Defaults that depend on other settings. A function must not read a setting that has such a default itself. */
+  /** Defaults that depend on other settings. They must not depend on each other in a cycle. */
   readonly derived?: { readonly [N in ConfigName<S>]?: (config: Config<S>) => ValueOf<S[N]> };
   readonly rules?: readonly ConfigRule<S>[];
+  readonly compatibility?: Compatibility<S>;
+}
+
+/** A setting as it was given, before it is validated. */
+export interface GivenSetting {
+  readonly name: string;
+  readonly value: ConfigValue;
+  readonly source: ConfigSource;
+}
+
+/** A setting that has no effect. It has no value, because that could be a secret. */
+export interface IgnoredSetting {
+  readonly name: string;
+  readonly source: ConfigSource;
+  /** A sentence. */
+  readonly reason: string;
+}
+
+/** How a table accepts a configuration that was written for Kafka. The functions see only the valid settings. */
+export interface Compatibility<S extends ConfigSpecs> {
+  /** Reads Kafka's environment variables. They take precedence over the file, but not over Tidemark's variables. */
+  variables(environment: Readonly<Record<string, string | undefined>>): {
+    readonly given: readonly GivenSetting[];
+    readonly ignored: readonly IgnoredSetting[];
+    readonly problems: readonly ConfigProblem[];
+  };
+  /** Returns the reason to ignore an invalid setting, or undefined if it is an error. */
+  tolerates(setting: GivenSetting, config: Config<S>): string | undefined;
+  /** Whether a later line of the file may override an earlier one. */
+  allowsDuplicates(config: Config<S>): boolean;
+  /** The settings that other settings stand for. */
+  implied(config: Config<S>): ReadonlyMap<string, ConfigSetting>;
 }
 
 export interface ConfigSetting {

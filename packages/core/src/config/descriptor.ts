@@ -18,6 +18,8 @@ export interface ConfigSpec<T extends ConfigType = ConfigType, V extends string 
   readonly max?: number;
   /** For a `long`: a number that means "no limit", in addition to Kafka's largest value. It is converted to `NO_LIMIT`. */
   readonly noLimit?: -1;
+  /** All negative numbers mean the same as `noLimit`. */
+  readonly anyNegative?: true;
   /** The allowed values of an `enum`, or of the items of a `list`. */
   readonly values?: readonly V[];
   /** Added to the error message for a value that is not in `values`, for example to explain why a Kafka value is missing. */
@@ -36,6 +38,8 @@ export interface ConfigSpec<T extends ConfigType = ConfigType, V extends string 
   readonly sensitive: boolean;
   /** Whether the setting does not exist in Kafka. */
   readonly own: boolean;
+  /** For a setting of Kafka that is accepted but has no effect: the reason, as a sentence. */
+  readonly ignored?: string;
   /** Returns what is wrong with a value of the right type, or undefined. For rules that type and range cannot express. */
   readonly check?: (value: ConfigValue) => { readonly cause: string; readonly remedy: string } | undefined;
 }
@@ -71,10 +75,18 @@ export type NamesOfType<S extends ConfigSpecs, T extends ConfigType> = {
 type Extra = Partial<
   Pick<
     ConfigSpec,
-    'derivedDefault' | 'dynamic' | 'sensitive' | 'own' | 'check' | 'topicOverride' | 'brokerDefault' | 'scope'
+    | 'derivedDefault'
+    | 'dynamic'
+    | 'sensitive'
+    | 'own'
+    | 'check'
+    | 'topicOverride'
+    | 'brokerDefault'
+    | 'scope'
+    | 'ignored'
   >
 > & { readonly doc: string };
-type Bounds = Pick<ConfigSpec, 'min' | 'max' | 'unit' | 'noLimit'>;
+type Bounds = Pick<ConfigSpec, 'min' | 'max' | 'unit' | 'noLimit' | 'anyNegative'>;
 
 const MAX_INT32 = 2 ** 31 - 1;
 

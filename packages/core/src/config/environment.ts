@@ -12,20 +12,20 @@ export function environmentName(configName: string): string {
 }
 
 /** The inverse of `environmentName`. Undefined for variables without the prefix. */
-export function configNameOf(variable: string): string | undefined {
-  if (!variable.startsWith(ENVIRONMENT_PREFIX)) return undefined;
+export function configNameOf(variable: string, prefix = ENVIRONMENT_PREFIX): string | undefined {
+  if (!variable.startsWith(prefix)) return undefined;
   return variable
-    .slice(ENVIRONMENT_PREFIX.length)
+    .slice(prefix.length)
     .toLowerCase()
     .replaceAll(/_{1,3}/g, (run) => (run.length === 1 ? '.' : run.length === 2 ? '_' : '-'));
 }
 
 /**
  * Kubernetes adds variables for every Service to the environment of each pod, such as `TIDEMARK_PORT=tcp://...` for a Service named
- * `tidemark`. These variables are not settings and must not prevent a node from starting.
+ * `tidemark`, or `KAFKA_PORT` for one named `kafka`. These variables are not settings and must not prevent a node from starting.
  */
 export function isServiceLink(variable: string): boolean {
-  return /^TIDEMARK_([A-Z0-9_]+_)?(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)|PORT(_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?)?)$/.test(
+  return /^(TIDEMARK|KAFKA)_([A-Z0-9_]+_)?(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)|PORT(_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?)?)$/.test(
     variable,
   );
 }

@@ -12,6 +12,7 @@ import {
   type ConfigSpec,
   type ConfigValue,
 } from './descriptor.ts';
+import { kafkaGroupSpecs } from './kafka-overrides.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { offsetResetProblem } from './offset-reset.ts';
 import { checkOverrides, type ConfigOverrides } from './overrides.ts';
@@ -92,6 +93,7 @@ export const groupOnlySpecs = {
   'share.retry.backoff.ms': { ...shareRetrySpecs['share.retry.backoff.ms'], ...ofGroup },
   'share.retry.backoff.multiplier': { ...shareRetrySpecs['share.retry.backoff.multiplier'], ...ofGroup },
   'share.retry.backoff.max.ms': { ...shareRetrySpecs['share.retry.backoff.max.ms'], ...ofGroup },
+  ...kafkaGroupSpecs,
 };
 
 type OverridingName = keyof typeof groupToBrokerConfig;
@@ -112,12 +114,6 @@ export const groupConfigs = configTable<GroupSpecs>({
     ...groupOnlySpecs,
   } as unknown as GroupSpecs,
   rules: [shareRetryRule, shareFilterRule],
-  elsewhere: Object.fromEntries(
-    ['consumer', 'share'].map((type) => [
-      `${type}.assignment.interval.ms`,
-      'Assignments are computed at once; remove it.',
-    ]),
-  ),
 });
 
 const SOURCE: ConfigSource = { kind: 'dynamic-group', where: 'group config' };

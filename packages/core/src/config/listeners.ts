@@ -1,56 +1,48 @@
 // Parses `listeners` and `advertised.listeners`: `NAME://host:port`, separated by commas. CLIENT listeners serve Tidemark clients (gRPC), KAFKA
 // clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. Additional client listeners have a suffix, such
-// as `CLIENT_HOST` or `KAFKA_HOST`, so that clients inside and outside a container network can get different addresses.
+// as `CLIENT_HOST` or `KAFKA_HOST`. broker-listeners.ts maps the names of a Kafka configuration to these.
 
 const kinds = ['CLIENT', 'KAFKA', 'PEER', 'HTTP'] as const;
 export type ListenerKind = (typeof kinds)[number];
 
-const isKind = (text: string): text is ListenerKind => (kinds as readonly string[]).includes(text);
+export const isListenerKind = (text: string): text is ListenerKind =>
+  (kinds as readonly string[]).includes(text);
 
-export interface Listener {
+/** An item of `listeners` or `advertised.listeners`. */
+export interface ListenerAddress {
+  /** In capitals. */
   readonly name: string;
-  readonly kind: ListenerKind;
-  /** `0.0.0.0` or `::` means all interfaces. IPv6 addresses have no brackets. */
+  /** `0.0.0.0`, `::` or an empty host means all interfaces. IPv6 addresses have no brackets. */
   readonly host: string;
   /** 0 for any free port. */
   readonly port: number;
+}
+
+export interface Listener extends ListenerAddress {
+  /** `name` begins with it. */
+  readonly kind: ListenerKind;
+  /** The name in the configuration, if that is a name of Kafka such as PLAINTEXT or CONTROLLER. */
+  readonly alias?: string;
+  /** The node needs this listener, but it is not configured. If its port is in use, any free one will do. */
+  readonly isImplicit?: boolean;
 }
 
 /** The part of a listener's name before `_`: CLIENT_HOST has the kind CLIENT. */
 export const listenerKind = (name: string): string => name.split('_', 1)[0]!;
 
 export type ParsedListener =
-  | { readonly ok: true; readonly listener: Listener }
+  | { readonly ok: true; readonly listener: ListenerAddress }
   | { readonly ok: false; readonly cause: string; readonly remedy: string };
 
-const SYNTAX = /^([A-Za-z]+)(_[A-Za-z0-9_]+)?:\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})$/;
+const SYNTAX = /^([\w-]+):\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})$/;
 const EXAMPLE = 'Use NAME://host:port, for example CLIENT://0.0.0.0:9290.';
 
-/** An empty host means all interfaces, as in Kafka. */
 export function parseListener(text: string): ParsedListener {
   const match = SYNTAX.exec(text);
   if (match === null) {
     return { ok: false, cause: `${JSON.stringify(text)} is not a listener`, remedy: EXAMPLE };
   }
-  const kind = match[1]!.toUpperCase();
-  if (!isKind(kind)) {
-    const cause = `${JSON.stringify(match[1])} is not a listener name`;
-    return {
-      ok: false,
-      cause,
-      remedy:
-        'Use CLIENT, KAFKA, PEER or HTTP, or CLIENT_<SUFFIX> and KAFKA_<SUFFIX> for additional client listeners.',
-    };
-  }
-  const suffix = match[2]?.toUpperCase() ?? '';
-  if (suffix !== '' && kind !== 'CLIENT' && kind !== 'KAFKA') {
-    return {
-      ok: false,
-      cause: `${kind} cannot have a suffix`,
-      remedy: 'Only client listeners can have a suffix: there is one PEER and one HTTP listener.',
-    };
-  }
-  const port = Number(match[4]);
+  const port = Number(match[3]);
   if (port > 65535) {
     return {
       ok: false,
@@ -58,12 +50,14 @@ export function parseListener(text: string): ParsedListener {
       remedy: 'Use a port from 1 to 65535, or 0 for any free port.',
     };
   }
-  const host = match[3]!.replace(/^\[|\]$/g, '');
-  return { ok: true, listener: { name: kind + suffix, kind, host: host === '' ? '0.0.0.0' : host, port } };
+  return {
+    ok: true,
+    listener: { name: match[1]!.toUpperCase(), host: match[2]!.replace(/^\[|\]$/g, ''), port },
+  };
 }
 
 /** Throws if a value is invalid. Settings are already validated. */
-export function listenersOf(texts: readonly string[]): readonly Listener[] {
+export function listenersOf(texts: readonly string[]): readonly ListenerAddress[] {
   return texts.map((text) => {
     const parsed = parseListener(text);
     if (!parsed.ok) throw new RangeError(`${parsed.cause}. ${parsed.remedy}`);
@@ -95,7 +89,7 @@ export function checkListeners(texts: readonly string[]): { cause: string; remed
       };
     }
     names.add(name);
-    const address = hostAndPort(host, port);
+    const address = hostAndPort(host || '0.0.0.0', port);
     const other = ports.get(address);
     if (port !== 0 && other !== undefined) {
       return {
@@ -115,14 +109,14 @@ export function checkListeners(texts: readonly string[]): { cause: string; remed
  */
 export function advertisedListeners(
   listeners: readonly Listener[],
-  advertised: readonly Listener[],
+  advertised: readonly ListenerAddress[],
   hostName: string,
   boundPorts: ReadonlyMap<string, number>,
 ): readonly Listener[] {
   return listeners.map((listener) => {
     const bound = boundPorts.get(listener.name) ?? listener.port;
     const told = advertised.find(({ name }) => name === listener.name);
-    if (told !== undefined) return { ...told, port: told.port === 0 ? bound : told.port };
+    if (told !== undefined) return { ...listener, host: told.host || hostName, port: told.port || bound };
     return { ...listener, port: bound, host: isWildcardHost(listener.host) ? hostName : listener.host };
   });
 }

@@ -2,13 +2,14 @@
 // listeners are consistent.
 
 import type { BrokerConfig } from './broker-configs.ts';
-import { listenersOf } from './listeners.ts';
+import { brokerAdvertisedListeners, brokerListeners, controllerListenerName } from './broker-listeners.ts';
+import { isWildcardHost } from './listeners.ts';
 import type { ConfigProblem } from './problem.ts';
-import { votersOf, type ConfiguredVoter } from './quorum-voters.ts';
+import { bootstrapServersOf, votersOf, type BootstrapServer, type ConfiguredVoter } from './quorum-voters.ts';
 
 /** The configured role of a node in the metadata quorum. The metadata log can change it later. */
 export type QuorumMembership =
-  /** The only voter, because no voters are configured. */
+  /** The only voter, because no voters are configured, and no bootstrap server but this node. */
   | 'alone'
   /** One of the initial voters. */
   | 'voter'
@@ -23,15 +24,43 @@ export interface NodeRole {
   readonly membership: QuorumMembership;
   /** The initial voters, sorted by ID. Empty if none are configured. */
   readonly voters: readonly ConfiguredVoter[];
+  /** The addresses of the initial voters if their IDs are not configured. Empty if there are `voters`, or if this node is alone. */
+  readonly bootstrapServers: readonly BootstrapServer[];
 }
 
 export function nodeRole(config: BrokerConfig): NodeRole {
   const roles = config.get('process.roles');
   const isController = roles.includes('controller');
   const voters = votersOf(config.get('controller.quorum.voters'));
-  const named = voters.some(({ nodeId }) => nodeId === config.get('node.id'));
-  const membership = !isController ? 'observer' : voters.length === 0 ? 'alone' : named ? 'voter' : 'joining';
-  return { isBroker: roles.includes('broker'), isController, membership, voters };
+  const isBroker = roles.includes('broker');
+  const servers =
+    voters.length > 0 ? [] : bootstrapServersOf(config.get('controller.quorum.bootstrap.servers'));
+  if (isController && voters.length === 0 && servers.every((server) => isOwnAddress(config, server))) {
+    return { isBroker, isController, membership: 'alone', voters, bootstrapServers: [] };
+  }
+  const named =
+    voters.some(({ nodeId }) => nodeId === config.get('node.id')) ||
+    servers.some((server) => isOwnAddress(config, server));
+  const membership = !isController ? 'observer' : named ? 'voter' : 'joining';
+  return { isBroker, isController, membership, voters, bootstrapServers: servers };
+}
+
+const isLoopback = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
+
+/** Whether the configuration shows that this is the address of the node's PEER listener. Names are not resolved. */
+function isOwnAddress(config: BrokerConfig, { host, port }: BootstrapServer): boolean {
+  return [...brokerListeners(config), ...brokerAdvertisedListeners(config)].some(
+    (own) =>
+      own.kind === 'PEER' &&
+      own.port === port &&
+      (own.host === host || (isLoopback(host) && (isLoopback(own.host) || isWildcardHost(own.host)))),
+  );
+}
+
+/** Whether the configuration names a controller other than this node. */
+export function hasOtherNodes(config: BrokerConfig): boolean {
+  const { voters, bootstrapServers } = nodeRole(config);
+  return bootstrapServers.length > 0 || voters.some(({ nodeId }) => nodeId !== config.get('node.id'));
 }
 
 export function roleRule(config: BrokerConfig): readonly ConfigProblem[] {
@@ -41,7 +70,7 @@ export function roleRule(config: BrokerConfig): readonly ConfigProblem[] {
   }
   if (roles.includes('controller')) return [];
   const voters = votersOf(config.get('controller.quorum.voters'));
-  if (voters.length === 0) {
+  if (voters.length === 0 && config.get('controller.quorum.bootstrap.servers').length === 0) {
     const cause = 'is empty, but a node without the controller role needs it to find the controllers';
     return [
       config.problem(
@@ -59,11 +88,11 @@ export function roleRule(config: BrokerConfig): readonly ConfigProblem[] {
 }
 
 export function roleListenersRule(config: BrokerConfig): readonly ConfigProblem[] {
-  const kinds = listenersOf(config.get('listeners')).map(({ kind }) => kind);
+  const kinds = brokerListeners(config).map(({ kind }) => kind);
   const problems: ConfigProblem[] = [];
   const isBroker = config.get('process.roles').includes('broker');
-  if (isBroker && !kinds.includes('CLIENT')) {
-    const cause = 'clients cannot reach a broker without a CLIENT listener';
+  if (isBroker && !kinds.includes('CLIENT') && !kinds.includes('KAFKA')) {
+    const cause = 'clients cannot reach a broker without a CLIENT listener or a KAFKA listener';
     problems.push(config.problem('listeners', cause, 'Add CLIENT://0.0.0.0:9290.'));
   }
   if (!isBroker && kinds.includes('KAFKA')) {
@@ -71,15 +100,15 @@ export function roleListenersRule(config: BrokerConfig): readonly ConfigProblem[
     problems.push(config.problem('listeners', cause, 'Remove KAFKA, or add broker to process.roles.'));
   }
   if (kinds.includes('PEER')) return problems;
-  const id = config.get('node.id');
-  const others = votersOf(config.get('controller.quorum.voters')).some(({ nodeId }) => nodeId !== id);
-  const cause = others
+  const cause = hasOtherNodes(config)
     ? 'the other controllers cannot reach a node without a PEER listener'
     : isBroker
       ? undefined
       : 'the brokers cannot reach a controller without a PEER listener';
   if (cause !== undefined) {
-    problems.push(config.problem('listeners', cause, 'Add PEER://0.0.0.0:9291.'));
+    problems.push(
+      config.problem('listeners', cause, `Add ${controllerListenerName(config) || 'PEER'}://0.0.0.0:9291.`),
+    );
   }
   return problems;
 }

@@ -34,8 +34,3 @@ export const oauthbearerSpecs = {
     doc: 'The largest difference in seconds between the clocks of the identity provider and the broker. Tokens are accepted this long after they expire.',
   }),
 };
-
-export const oauthbearerElsewhere: Readonly<Record<string, string>> = {
-  'sasl.oauthbearer.jwks.endpoint.refresh.ms': 'Remove it: a changed file is read again automatically.',
-  'sasl.oauthbearer.scope.claim.name': 'Remove it: ACLs decide what a user may do.',
-};

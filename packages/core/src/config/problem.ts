@@ -58,7 +58,7 @@ export function nearestName(wrong: string, known: Iterable<string>): string | un
 }
 
 /** Returns the Levenshtein distance, or `limit` if the distance is not smaller. */
-function editDistance(a: string, b: string, limit: number): number {
+export function editDistance(a: string, b: string, limit: number): number {
   if (Math.abs(a.length - b.length) >= limit) return limit;
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {

@@ -3,7 +3,7 @@
 
 import { METADATA_VERSION_LEVEL } from '../metadata-version.ts';
 import { boolean, int, list, long, type ConfigValue } from './descriptor.ts';
-import { checkVoters } from './quorum-voters.ts';
+import { checkBootstrapServers, checkVoters } from './quorum-voters.ts';
 
 const MIB = 1_048_576;
 
@@ -13,6 +13,10 @@ const quorumSpecs = {
   'controller.quorum.voters': list([], {
     check: votersCheck,
     doc: 'The initial voters of the metadata quorum, as `id@host:port` with the address of the PEER listener. Use an odd number of voters, at most 9. If empty, this node is the only voter. After the first start, the metadata log determines the voters. A controller that is not listed joins as an observer; make it a voter with `tidemark quorum add-voter`. Nodes without the controller role use the list to find the quorum.',
+  }),
+  'controller.quorum.bootstrap.servers': list([], {
+    check: (value) => checkBootstrapServers(value as readonly string[]),
+    doc: 'Like controller.quorum.voters, but as `host:port`: a starting node asks each address for its node ID. List every initial voter with an address of its own. It has no effect if controller.quorum.voters is set.',
   }),
   'controller.quorum.election.timeout.ms': int(1000, {
     min: 1,

@@ -84,3 +84,20 @@ export function checkVoters(
   const cause = `lists ${texts.length} voters, above the maximum of ${MAX_CONFIGURED_VOTERS}`;
   return { cause, remedy: 'Use 3 or 5 voters; additional controllers can be observers.' };
 }
+
+/** An item of `controller.quorum.bootstrap.servers`: a voter whose ID is not known yet (KIP-853). */
+export type BootstrapServer = Omit<ConfiguredVoter, 'nodeId'>;
+
+const withIds = (texts: readonly string[]): readonly string[] => texts.map((text, at) => `${at}@${text}`);
+
+/** Throws if a value is invalid. Settings are already validated. */
+export function bootstrapServersOf(texts: readonly string[]): readonly BootstrapServer[] {
+  return votersOf(withIds(texts)).map(({ host, port }) => ({ host, port }));
+}
+
+export function checkBootstrapServers(texts: readonly string[]): ReturnType<typeof checkVoters> {
+  const invalid = texts.find((text) => !parseVoter(`0@${text}`).ok);
+  if (invalid === undefined) return checkVoters(withIds(texts));
+  const cause = `${JSON.stringify(invalid)} is not an address that other nodes can connect to`;
+  return { cause, remedy: 'Use host:port, for example node-1:9291.' };
+}

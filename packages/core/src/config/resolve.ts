@@ -1,12 +1,20 @@
 // Combines and validates settings from flags, environment variables, a file and the defaults, in this order of precedence. The caller reads
 // the file and the environment. All problems are reported together.
 
-import { Config, specOf, type ConfigKeys, type ConfigSetting, type ConfigTable } from './config.ts';
+import {
+  Config,
+  specOf,
+  type ConfigKeys,
+  type ConfigSetting,
+  type ConfigTable,
+  type GivenSetting,
+  type IgnoredSetting,
+} from './config.ts';
 import type { ConfigSpecs, ConfigValue } from './descriptor.ts';
 import { configNameOf, environmentName, isServiceLink } from './environment.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { sameName } from './other-client-names.ts';
-import { nearestName, REDACTED, type ConfigProblem, type ConfigSource } from './problem.ts';
+import { editDistance, nearestName, REDACTED, type ConfigProblem, type ConfigSource } from './problem.ts';
 import { parseProperties } from './properties.ts';
 import { formatConfigValue, parseConfigValue } from './value.ts';
 
@@ -15,7 +23,7 @@ export interface ConfigInputs {
   readonly file?: string;
   /** The name of the file in messages. */
   readonly fileName?: string;
-  /** Environment variables. Those without the prefix `TIDEMARK_` are ignored. */
+  /** Environment variables. Settings have the prefix `TIDEMARK_`; those of a node can also have `KAFKA_`. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Variables with the prefix that are not settings, such as those of the CLI. */
   readonly ignoredVariables?: readonly string[];
@@ -28,38 +36,51 @@ export interface ConfigInputs {
 }
 
 export type ResolvedConfig<S extends ConfigSpecs> =
-  | { readonly ok: true; readonly config: Config<S> }
+  | { readonly ok: true; readonly config: Config<S>; readonly ignored: readonly IgnoredSetting[] }
   | { readonly ok: false; readonly problems: readonly ConfigProblem[] };
-
-interface Given {
-  readonly name: string;
-  readonly value: ConfigValue;
-  readonly source: ConfigSource;
-}
 
 export function resolveConfig<S extends ConfigSpecs>(
   table: ConfigTable<S>,
   inputs: ConfigInputs,
 ): ResolvedConfig<S> {
   const problems: ConfigProblem[] = [];
+  const { compatibility } = table;
+  const variables = compatibility?.variables(inputs.environment ?? {});
+  const file = fromFile(inputs);
   const settings = new Map<string, ConfigSetting>();
+  const ignored = new Map(variables?.ignored.map((each) => [each.name, each]));
+  const invalid: (readonly [GivenSetting, ConfigProblem])[] = [];
   // Later layers take precedence. An invalid value is an error even if a later layer overrides it. Otherwise, the node would fail to start
   // once the override is removed.
   const layers = [
-    fromFile(inputs, problems),
+    file,
+    variables?.given ?? [],
     fromEnvironment(table, inputs, problems),
     fromRecord(inputs.flags, 'flag', (name) => `flag --${name}`),
     fromRecord(inputs.options, 'option', () => 'config option'),
   ];
-  for (const { name, value, source } of layers.flat()) {
+  for (const given of layers.flat()) {
+    const { name, value, source } = given;
     const checked = checkSetting(table, name, value, source);
-    if ('cause' in checked) problems.push(checked);
-    else settings.set(name, checked);
+    const reason = specOf(table, name)?.ignored;
+    if ('cause' in checked) invalid.push([given, checked]);
+    else if (reason === undefined) settings.set(name, checked);
+    else ignored.set(name, { name, source, reason });
   }
+  const valid = new Config(table, settings);
+  if (compatibility?.allowsDuplicates(valid) !== true) problems.push(...duplicatesIn(file));
+  for (const [given, problem] of invalid) {
+    const { name, source } = given;
+    const reason = compatibility?.tolerates(given, valid);
+    if (reason === undefined) problems.push(problem);
+    else ignored.set(name, { name, source, reason });
+  }
+  problems.push(...(variables?.problems ?? []));
   if (problems.length > 0) return { ok: false, problems };
-  const config = new Config(table, settings);
+  const config = valid.overlaid(compatibility?.implied(valid) ?? new Map());
   const contradictions = (table.rules ?? []).flatMap((rule) => rule(config));
-  return contradictions.length > 0 ? { ok: false, problems: contradictions } : { ok: true, config };
+  if (contradictions.length > 0) return { ok: false, problems: contradictions };
+  return { ok: true, config, ignored: [...ignored.values()] };
 }
 
 /** Validates a setting. Returns a problem if the name is unknown or the value is invalid. */
@@ -94,7 +115,25 @@ export function suggestionFor(
   const synonym = Object.entries(synonyms).find(
     ([other, key]) => sameName(name, other) && key in table.specs,
   );
-  return { key: known.find((key) => sameName(name, key)) ?? synonym?.[1] ?? nearestName(name, known) };
+  const key = known.find((each) => sameName(name, each)) ?? synonym?.[1] ?? nearestName(name, known);
+  return key === undefined || (DELETES_DATA.test(key) && !isTypoOf(name, key)) ? {} : { key };
+}
+
+/** Settings that can make a broker delete or lose records or offsets. */
+const DELETES_DATA = /retention|cleanup\.policy|compaction|unclean|expiration|\bttl\b|\bdelete\b/;
+
+/**
+ * Whether a name is the known one but for a letter or two, with the same unit. A name that is only similar may mean something else:
+ * `local.retention.ms` keeps the records that `log.retention.ms` deletes, and 7 in `log.retention.mins` is not 7 ms.
+ */
+function isTypoOf(name: string, known: string): boolean {
+  const given = name
+    .toLowerCase()
+    .replaceAll(/[_-]/g, '.')
+    .replace(/\.(msecs?|millis)$/, '.ms');
+  const unitLetters = (text: string): string => text.split('.').at(-1)!.split('').sort().join('');
+  const hasUnit = /\.(ms|bytes|minutes|hours)$/.test(known);
+  return (!hasUnit || unitLetters(given) === unitLetters(known)) && editDistance(given, known, 3) < 3;
 }
 
 function unknownKey(
@@ -122,24 +161,30 @@ function unknownKey(
   };
 }
 
-function fromFile({ file, fileName = 'config file' }: ConfigInputs, problems: ConfigProblem[]): Given[] {
-  if (file === undefined) return [];
-  const lines = new Map<string, number>();
-  return parseProperties(file).flatMap(({ name, value, line }): Given[] => {
-    const source: ConfigSource = { kind: 'file', where: `${fileName}:${line}` };
-    const before = lines.get(name);
-    if (before !== undefined) {
-      const cause = `is already set in line ${before}`;
-      problems.push({ name, value: undefined, source, cause, remedy: 'Remove one of the two lines.' });
-      return [];
-    }
-    lines.set(name, line);
-    return [{ name, value, source }];
+interface Line extends GivenSetting {
+  readonly line: number;
+}
+
+function fromFile({ file = '', fileName = 'config file' }: ConfigInputs): readonly Line[] {
+  return parseProperties(file).map((each) => ({
+    ...each,
+    source: { kind: 'file', where: `${fileName}:${each.line}` },
+  }));
+}
+
+function duplicatesIn(file: readonly Line[]): readonly ConfigProblem[] {
+  const firstLines = new Map<string, number>();
+  return file.flatMap(({ name, line, source }) => {
+    const first = firstLines.get(name) ?? line;
+    firstLines.set(name, first);
+    if (first === line) return [];
+    const cause = `is already set in line ${first}`;
+    return [{ name, value: undefined, source, cause, remedy: 'Remove one of the two lines.' }];
   });
 }
 
-function fromEnvironment(table: ConfigKeys, inputs: ConfigInputs, problems: ConfigProblem[]): Given[] {
-  const given: Given[] = [];
+function fromEnvironment(table: ConfigKeys, inputs: ConfigInputs, problems: ConfigProblem[]): GivenSetting[] {
+  const given: GivenSetting[] = [];
   const environment = inputs.environment ?? {};
   for (const variable of Object.keys(environment).sort()) {
     const value = environment[variable];
@@ -165,7 +210,7 @@ function readSecret(
   variable: string,
   path: string,
   inputs: ConfigInputs,
-  given: Given[],
+  given: GivenSetting[],
   problems: ConfigProblem[],
 ): void {
   const name = secretName(table, variable)!;
@@ -194,7 +239,7 @@ function fromRecord(
   record: Readonly<Record<string, ConfigValue | undefined>> | undefined,
   kind: ConfigSource['kind'],
   where: (name: string) => string,
-): Given[] {
+): GivenSetting[] {
   return Object.entries(record ?? {}).flatMap(([name, value]) =>
     value === undefined ? [] : [{ name, value, source: { kind, where: where(name) } }],
   );

@@ -14,7 +14,8 @@ export const scheduleSpecs = {
     own: true,
     min: 1,
     max: 32767,
-    derivedDefault: '3, or 1 in a single-node cluster',
+    derivedDefault:
+      '3, or 1 in a single-node cluster, or offsets.topic.replication.factor if the listeners have Kafka’s names',
     doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are not delivered until the cluster has this many brokers.',
   }),
   'schedules.topic.min.isr': int(2, {

@@ -2,11 +2,11 @@
 // single listener, with the prefix `listener.name.<listener name in lower case>.` (KIP-103).
 
 import { boolean, int, list, long, oneOf, string, type ConfigSpec, type ConfigValue } from './descriptor.ts';
-import { oauthbearerElsewhere, oauthbearerSpecs } from './oauthbearer-configs.ts';
+import { oauthbearerSpecs } from './oauthbearer-configs.ts';
 import { checkPrincipalPatterns, checkPrincipals } from './principals.ts';
 import { checkMappingRules } from './principal-mapping.ts';
-import { checkProtocolMap } from './security-protocol.ts';
-import { tlsElsewhere, tlsSpecs } from './tls-configs.ts';
+import { checkProtocolMap, securityProtocols } from './security-protocol.ts';
+import { tlsSpecs } from './tls-configs.ts';
 import { scramMechanisms, type ScramMechanism } from '../scram.ts';
 
 export const listenerSpecs = {
@@ -23,7 +23,10 @@ export const listenerSpecs = {
 export const securitySpecs = {
   'listener.security.protocol.map': list([], {
     check: (value: ConfigValue) => checkProtocolMap(value as readonly string[]),
-    doc: 'The security protocol of each listener, as `NAME:PROTOCOL`: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. Listeners that are not listed use PLAINTEXT. Clients authenticate with a password on SASL listeners. Nodes authenticate with certificates, so PEER must be PLAINTEXT or SSL.',
+    doc: 'The security protocol of each listener, as `NAME:PROTOCOL`: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. Tidemark’s own listeners use PLAINTEXT if they are not listed. A listener that is named after a protocol uses that one, and all others must be listed. Clients authenticate with a password on SASL listeners. Nodes authenticate with certificates, so PEER must be PLAINTEXT or SSL.',
+  }),
+  'security.inter.broker.protocol': oneOf(securityProtocols, 'PLAINTEXT', {
+    doc: 'For configurations of Kafka: the protocol between brokers, if inter.broker.listener.name is empty. Brokers always replicate on PEER. Any value but PLAINTEXT requires TLS there.',
   }),
   ...listenerSpecs,
   'node.principals': string('', {
@@ -33,6 +36,7 @@ export const securitySpecs = {
   }),
   'sasl.enabled.mechanisms': list<ScramMechanism | 'OAUTHBEARER' | 'PLAIN'>(scramMechanisms, {
     values: ['OAUTHBEARER', 'PLAIN', ...scramMechanisms],
+    valuesNote: 'GSSAPI (Kerberos) is not supported.',
     doc: 'The mechanisms that clients can use on SASL listeners. OAUTHBEARER accepts signed JWTs. PLAIN is only available on KAFKA listeners. It uses the same users and passwords as SCRAM, but sends the password to the broker, so use it only with TLS.',
   }),
   ...oauthbearerSpecs,
@@ -74,15 +78,9 @@ export const securitySpecs = {
 
 export type ListenerKey = keyof typeof listenerSpecs;
 
-export const securityElsewhere: Readonly<Record<string, string>> = {
-  ...tlsElsewhere,
-  ...oauthbearerElsewhere,
-  'security.inter.broker.protocol': 'Set the protocol of PEER in listener.security.protocol.map.',
-};
-
 /** Returns the spec of a setting with a listener prefix. Undefined for other names. */
 export function listenerSpecOf(name: string): ConfigSpec | undefined {
-  const match = /^listener\.name\.[a-z][a-z0-9_]*\.(.+)$/.exec(name);
+  const match = /^listener\.name\.[a-z0-9_-]+\.(.+)$/.exec(name);
   const key = match?.[1];
   return key !== undefined && Object.hasOwn(listenerSpecs, key)
     ? listenerSpecs[key as ListenerKey]

@@ -9,7 +9,7 @@ export const isSasl = (protocol: SecurityProtocol): boolean => protocol.startsWi
 
 const EXAMPLE = 'Use NAME:PROTOCOL[,NAME:PROTOCOL...], for example CLIENT:SSL,PEER:SSL.';
 
-function isProtocol(text: string): text is SecurityProtocol {
+export function isProtocol(text: string): text is SecurityProtocol {
   return (securityProtocols as readonly string[]).includes(text);
 }
 
@@ -26,7 +26,7 @@ export function protocolMapOf(members: readonly string[]): ReadonlyMap<string, S
 export function checkProtocolMap(members: readonly string[]): { cause: string; remedy: string } | undefined {
   const names = new Set<string>();
   for (const member of members) {
-    const match = /^\s*([A-Za-z][A-Za-z0-9_]*)\s*:\s*([A-Za-z_]+)\s*$/.exec(member);
+    const match = /^\s*([\w-]+)\s*:\s*([A-Za-z_]+)\s*$/.exec(member);
     if (match === null) return { cause: `${JSON.stringify(member)} has no protocol`, remedy: EXAMPLE };
     const name = match[1]!.toUpperCase();
     const protocol = match[2]!.toUpperCase();

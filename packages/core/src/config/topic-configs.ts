@@ -3,11 +3,12 @@
 
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
 import { isInternalTopic } from '../internal-topics.ts';
-import { Config, configTable, type ConfigSetting } from './config.ts';
+import { Config, configTable, specOf, type ConfigSetting } from './config.ts';
 import { boolean, long, type ConfigName, type ConfigSpec } from './descriptor.ts';
+import { kafkaTopicSpecs } from './kafka-overrides.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from './overrides.ts';
-import type { ConfigProblem, ConfigSource } from './problem.ts';
+import { REDACTED, type ConfigProblem, type ConfigSource } from './problem.ts';
 import { throttledReplicaSpecs } from './replication-throttle.ts';
 import { brokerConfigs } from './broker-rules.ts';
 
@@ -40,6 +41,7 @@ export const topicToBrokerConfig = {
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {
   ...throttledReplicaSpecs,
+  ...kafkaTopicSpecs,
   'search.index.enable': boolean(true, {
     own: true,
     scope: 'topic',
@@ -75,35 +77,20 @@ const topicSpecs = {
 export const topicConfigs = configTable<TopicSpecs>({
   title: 'topic',
   specs: topicSpecs,
-  elsewhere: {
-    ...Object.fromEntries(
-      Object.entries(topicToBrokerConfig).map(([name, broker]) => [
-        broker,
-        `The topic setting is called ${name}.`,
-      ]),
-    ),
-    'segment.jitter.ms': 'This version does not support segment jitter; remove it.',
-    preallocate: 'Segment files are never preallocated; remove it.',
-  },
+  elsewhere: Object.fromEntries(
+    Object.entries(topicToBrokerConfig).map(([name, broker]) => [
+      broker,
+      `The topic setting is called ${name}.`,
+    ]),
+  ),
 });
 
 /**
- * Checks the names and values of a topic's overrides, and that the replication factor allows `min.insync.replicas`.
- * `replicationFactor` is undefined if it is not known yet.
+ * Checks the names and values of a topic's overrides. `min.insync.replicas` may exceed the replication factor, as in Kafka: see
+ * `minInsyncReplicas`.
  */
-export function checkTopicOverrides(
-  overrides: ConfigOverrides,
-  replicationFactor?: number,
-): readonly ConfigProblem[] {
-  const source: ConfigSource = { kind: 'dynamic-topic', where: 'topic config' };
-  const { settings, problems } = checkOverrides(topicConfigs, overrides, source);
-  const minimum = settings.get('min.insync.replicas')?.value;
-  if (typeof minimum === 'number' && replicationFactor !== undefined && minimum > replicationFactor) {
-    const cause = `is above the topic’s replication factor (${replicationFactor}), so no write with acks=all could be acknowledged`;
-    const remedy = 'Lower it, or raise the replication factor of the topic.';
-    return [...problems, { name: 'min.insync.replicas', value: String(minimum), source, cause, remedy }];
-  }
-  return problems;
+export function checkTopicOverrides(overrides: ConfigOverrides): readonly ConfigProblem[] {
+  return checkOverrides(topicConfigs, overrides, { kind: 'dynamic-topic', where: 'topic config' }).problems;
 }
 
 /** Retention would remove the state of groups and transactions from an internal topic, so only compaction is allowed. */
@@ -130,11 +117,11 @@ export function checkBrokerOverrides(
   const source: ConfigSource = { kind, where: 'broker config set at run time' };
   const { problems } = checkOverrides(brokerConfigs, overrides, source);
   const fixed = [...overrides].flatMap(([name, value]) => {
-    const spec = Object.hasOwn(brokerSpecs, name) ? brokerSpecs[name as keyof BrokerSpecs] : undefined;
+    const spec = specOf(brokerConfigs, name);
     if (spec === undefined || spec.dynamic) return [];
     const cause = 'cannot be changed at run time';
     const remedy = 'Set it in the configuration file or environment of the node, and restart the node.';
-    return [{ name, value, source, cause, remedy }];
+    return [{ name, value: spec.sensitive ? REDACTED : value, source, cause, remedy }];
   });
   return [...problems, ...fixed];
 }
@@ -171,4 +158,10 @@ export function topicConfigOf(broker: BrokerConfig, overrides: ConfigOverrides):
 export function minInsyncReplicas(config: TopicConfig, replicaCount: number): number {
   if (!config.isSet('min.insync.replicas')) return replicaCount >= 3 ? 2 : 1;
   return Math.min(config.get('min.insync.replicas'), replicaCount);
+}
+
+/** The replication factor of a new topic whose request has none: the configured one, or the default, limited to the number of brokers. */
+export function defaultReplicationFactor(config: BrokerConfig, brokerCount: number): number {
+  const factor = config.get('default.replication.factor');
+  return config.isSet('default.replication.factor') ? factor : Math.max(1, Math.min(factor, brokerCount));
 }

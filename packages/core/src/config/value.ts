@@ -22,10 +22,13 @@ export function parseConfigValue(spec: ConfigSpec, input: ConfigValue): ParsedVa
 }
 
 /**
- * Converts a quantity with a unit to a plain number, such as `1d` to 86400000. Overrides are stored in this form, which all versions can
+ * Converts a quantity with a unit to a plain number, such as `1d` to 86400000, and removes duplicates from a list of fixed values. Overrides are stored in this form, which all versions can
  * read. Invalid text is returned unchanged, and `parseConfigValue` rejects it.
  */
 export function plainConfigText(spec: ConfigSpec | undefined, text: string): string {
+  if (spec?.type === 'list' && spec.values !== undefined) {
+    return [...new Set(text.split(',').map((member) => member.trim()))].join(',');
+  }
   const { unit } = spec ?? {};
   const quantity = unit === 'ms' || unit === 'bytes' ? parseQuantity(text, unit) : undefined;
   return quantity === undefined ? text.trim() : String(quantity);
@@ -113,7 +116,9 @@ function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
       const exact = BigInt(digits);
       if (exact > MAX_INT64 || exact < -MAX_INT64 - 1n) return refuse('does not fit into 64 bits');
       const value = Number(exact);
-      const isNoLimit = spec.type === 'long' && (value > LARGEST_LIMIT || value === spec.noLimit);
+      const isNoLimit =
+        spec.type === 'long' &&
+        (value > LARGEST_LIMIT || value === spec.noLimit || (spec.anyNegative === true && value < 0));
       return { ok: true, value: isNoLimit ? NO_LIMIT : value };
     }
     case 'double': {
@@ -126,6 +131,8 @@ function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
       if (members.includes('')) return refuse('has an empty item');
       const alien = members.find((member) => spec.values?.includes(member) === false);
       if (alien !== undefined) return refuse(`${JSON.stringify(alien)} is not an allowed value`);
+      // Kafka ignores duplicates in these lists.
+      if (spec.values !== undefined) return { ok: true, value: [...new Set(members)] };
       const seen = new Set<string>();
       const twice = members.find((member) => seen.size === seen.add(member).size);
       if (twice !== undefined) return refuse(`lists ${JSON.stringify(twice)} twice`);

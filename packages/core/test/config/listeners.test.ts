@@ -63,7 +63,7 @@ describe('listeners', () => {
 
   it('are rejected with an example if they are invalid', () => {
     expect(refusal('listeners=9290')).to.contain('for example CLIENT://0.0.0.0:9290');
-    expect(refusal('listeners=PLAINTEXT://0.0.0.0:9092')).to.contain('Use CLIENT, KAFKA, PEER or HTTP');
+    expect(refusal('listeners=CLEINT://0.0.0.0:9092')).to.contain('are called CLIENT, KAFKA, PEER and HTTP');
     expect(refusal('listeners=CLIENT://0.0.0.0:70000')).to.contain('port 70000 is out of range');
     expect(refusal('listeners=CLIENT://:1,CLIENT://:2')).to.contain('lists CLIENT twice');
     expect(refusal('listeners=CLIENT://:1,PEER_B://:2')).to.contain('PEER cannot have a suffix');

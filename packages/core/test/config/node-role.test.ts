@@ -31,6 +31,7 @@ describe('the role of a node', () => {
       isController: true,
       membership: 'alone',
       voters: [],
+      bootstrapServers: [],
     });
   });
 
@@ -39,6 +40,7 @@ describe('the role of a node', () => {
       isBroker: true,
       isController: true,
       membership: 'voter',
+      bootstrapServers: [],
       voters: [
         { nodeId: 1, host: 'a', port: 9291 },
         { nodeId: 2, host: 'b', port: 9291 },
@@ -102,9 +104,10 @@ describe('controller.quorum.voters', () => {
     expect(voters(many(10))).to.contain('lists 10 voters, above the maximum of 9');
   });
 
-  it('is suggested instead of other Kafka quorum settings', () => {
-    expect(refusal('controller.quorum.bootstrap.servers=a:9093')).to.contain('controller.quorum.voters');
-    expect(refusal('controller.listener.names=CONTROLLER')).to.contain('PEER');
+  it('can be replaced by addresses without IDs', () => {
+    const servers = (list: string) => ['process.roles=broker', `controller.quorum.bootstrap.servers=${list}`];
+    expect(role(...servers('a:9093')).bootstrapServers).to.deep.equal([{ host: 'a', port: 9093 }]);
+    expect(refusal(...servers('1@a:9093'))).to.contain('Use host:port');
   });
 });
 

@@ -79,11 +79,8 @@ describe('resolving a configuration', () => {
   });
 
   it('suggests replacements for unknown Kafka settings', () => {
-    expect(
-      refusals({ file: 'zookeeper.connect=zk:2181\nlog.retention.hours=2\nretention.ms=3' }),
-    ).to.deep.equal([
+    expect(refusals({ file: 'zookeeper.connect=zk:2181\n\nretention.ms=3' })).to.deep.equal([
       'zookeeper.connect = "zk:2181" (config file:1): unknown broker setting. Tidemark does not use ZooKeeper; remove it.',
-      'log.retention.hours = "2" (config file:2): unknown broker setting. Use log.retention.ms, in milliseconds.',
       'retention.ms = "3" (config file:3): unknown broker setting. The broker setting is called log.retention.ms.',
     ]);
   });
@@ -201,13 +198,6 @@ describe('secrets', () => {
 });
 
 describe('invalid settings', () => {
-  it('are rejected: min.insync.replicas above the replication factor', () => {
-    expect(refusals({ file: 'min.insync.replicas=4' })[0]).to.contain(
-      'is above default.replication.factor (3)',
-    );
-    expect(refusals({ file: 'min.insync.replicas=2\ndefault.replication.factor=1' })).to.have.length(1);
-  });
-
   it('do not result from defaults: min.insync.replicas depends on the replication factor', () => {
     expect(broker({ file: 'default.replication.factor=1' }).get('min.insync.replicas')).to.equal(1);
     expect(broker({ file: 'default.replication.factor=5' }).get('min.insync.replicas')).to.equal(2);

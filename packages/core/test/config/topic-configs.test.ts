@@ -56,8 +56,7 @@ describe('topic configs', () => {
   });
 
   it('are rejected with a reason if they are invalid or unsupported', () => {
-    const say = (record: Record<string, string>, factor?: number) =>
-      describeProblems(checkTopicOverrides(overrides(record), factor));
+    const say = (record: Record<string, string>) => describeProblems(checkTopicOverrides(overrides(record)));
     expect(say({ 'retention.ms': '1000', 'cleanup.policy': 'delete' })).to.equal('');
     expect(say({ 'cleanup.policy': 'compact', 'delete.retention.ms': '5' })).to.equal('');
     expect(say({ 'cleanup.policy': 'compact,delete' })).to.equal('');
@@ -66,8 +65,9 @@ describe('topic configs', () => {
     expect(say({ 'compression.type': 'zstd' })).to.equal('');
     expect(say({ 'compression.type': 'zip' })).to.contain('is not an allowed value');
     expect(say({ 'log.retention.ms': '1' })).to.contain('The topic setting is called retention.ms.');
-    expect(say({ 'min.insync.replicas': '2' }, 1)).to.contain('is above the topic’s replication factor (1)');
-    expect(say({ 'min.insync.replicas': '2' }, 2)).to.equal('');
+    expect(say({ 'flush.ms': '0', 'retention.bytes': '-2', 'cleanup.policy': 'compact,compact' })).to.equal(
+      '',
+    );
   });
 
   it('can be overridden at run time by dynamic broker settings only', () => {

@@ -3,6 +3,7 @@
 import {
   ConnectionAcceptor,
   type ConnectionLimits,
+  type ConnectionCounts,
   type ConnectionThrottle,
   type ListenerTls,
   type TlsMaterial,
@@ -46,6 +47,11 @@ export class KafkaListener {
   /** Applies to new connections. */
   throttleWith(throttle: ConnectionThrottle): void {
     this.#acceptor.throttleWith(throttle);
+  }
+
+  /** Applies to new connections. */
+  limitConnections(counts: ConnectionCounts): void {
+    this.#acceptor.limitConnections(counts);
   }
 
   /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */

@@ -16,6 +16,9 @@ export interface ConnectionLimits {
   readonly maxDescriptor: number;
 }
 
+/** The limits that can change at run time. */
+export type ConnectionCounts = Pick<ConnectionLimits, 'maxConnections' | 'maxConnectionsPerIp'>;
+
 /** The TLS options of a listener. */
 export interface ListenerTls {
   readonly material: TlsMaterial;
@@ -62,9 +65,11 @@ export class ConnectionAcceptor {
   #onConnection: OnConnection | undefined;
   #throttle: ConnectionThrottle | undefined;
   #server: Server | undefined;
+  #counts: ConnectionCounts;
 
   constructor(options: ConnectionAcceptorOptions) {
     this.#options = options;
+    this.#counts = options.limits;
     if (options.tls === undefined) return;
     this.#tls = new TlsAcceptor({
       ...options.tls,
@@ -93,11 +98,17 @@ export class ConnectionAcceptor {
     this.#throttle = throttle;
   }
 
+  /** Applies to new connections. */
+  limitConnections(counts: ConnectionCounts): void {
+    this.#counts = counts;
+    if (this.#server !== undefined) this.#server.maxConnections = counts.maxConnections;
+  }
+
   /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */
   listen(host: string, port: number): Promise<number> {
-    const { limits, onNotAccepted } = this.#options;
+    const { onNotAccepted } = this.#options;
     const server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
-    server.maxConnections = limits.maxConnections;
+    server.maxConnections = this.#counts.maxConnections;
     this.#server = server;
     return new Promise((resolve, reject) => {
       server.once('error', reject);
@@ -183,7 +194,7 @@ export class ConnectionAcceptor {
   #mayConnect(socket: Socket): boolean {
     const { remoteAddress = '' } = socket;
     const open = this.#perAddress.get(remoteAddress) ?? 0;
-    if (open >= this.#options.limits.maxConnectionsPerIp) return false;
+    if (open >= this.#counts.maxConnectionsPerIp) return false;
     this.#perAddress.set(remoteAddress, open + 1);
     socket.once('close', () => {
       const left = (this.#perAddress.get(remoteAddress) ?? 1) - 1;

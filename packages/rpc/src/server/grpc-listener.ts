@@ -5,6 +5,7 @@ import type { TlsMaterial } from '../tls-material.ts';
 import { CallServer, type CallLimits, type ServiceRegistration } from './call-server.ts';
 import {
   ConnectionAcceptor,
+  type ConnectionCounts,
   type ConnectionThrottle,
   type ConnectionLimits,
   type ListenerTls,
@@ -64,6 +65,11 @@ export class GrpcListener {
   /** Applies to new connections. */
   throttleWith(throttle: ConnectionThrottle): void {
     this.#acceptor.throttleWith(throttle);
+  }
+
+  /** Applies to new connections. */
+  limitConnections(counts: ConnectionCounts): void {
+    this.#acceptor.limitConnections(counts);
   }
 
   /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */

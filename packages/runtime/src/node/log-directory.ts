@@ -1,6 +1,6 @@
 // The log directory at startup: checks its identity, locks it and recovers the logs.
 
-import { DiskError, nodeRole, type BrokerConfig } from '@tidemark/core';
+import { DiskError, initialClusterId, nodeRole, type BrokerConfig } from '@tidemark/core';
 import { LogFolder, type FolderEvents } from '@tidemark/log';
 import { METADATA_LOG_NAME } from '../metadata-batch.ts';
 import { checkMetaProperties, createMetaProperties, type MetaProperties } from './meta-properties.ts';
@@ -44,7 +44,7 @@ export async function checkDirectory(
     return { meta, isEmptied: !names.includes(METADATA_LOG_NAME) && !names.includes(METADATA_STORE_NAME) };
   }
   // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
-  if (config.get('cluster.id') === '' && nodeRole(config).membership !== 'alone') {
+  if (initialClusterId(config) === '' && nodeRole(config).membership !== 'alone') {
     throw new StartupError(
       'cluster.id is not set, but controller.quorum.voters lists other nodes',
       'set the same cluster.id on all nodes of the cluster',
@@ -84,7 +84,7 @@ export async function identityOf(
   known: FoundDirectory | undefined,
 ): Promise<MetaProperties> {
   if (known?.isEmptied === false) return known.meta;
-  const clusterId = known?.meta.clusterId ?? config.get('cluster.id');
+  const clusterId = known?.meta.clusterId ?? initialClusterId(config);
   const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
   if (known !== undefined) {
     ports.log.warn(

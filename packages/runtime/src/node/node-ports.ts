@@ -1,7 +1,7 @@
 // What a node needs from its process. The server process implements this with files, sockets and LevelDB, the simulator with simulated ports.
 
-import type { Clock, Disk, KeyValueStore, Listener, Network, Prng } from '@tidemark/core';
-import type { RaftObserver } from '@tidemark/raft';
+import type { Clock, Disk, KeyValueStore, Listener, Network, NodeId, Prng } from '@tidemark/core';
+import type { PeerEndpoint, RaftObserver } from '@tidemark/raft';
 import type { Codecs } from '@tidemark/record';
 import type { GroupCoordinator } from '../group/index.ts';
 import type { MetadataNode } from '../metadata-node.ts';
@@ -23,6 +23,11 @@ export interface NodePorts {
   readonly openStore: () => Promise<KeyValueStore>;
   /** Opens the network between the nodes and starts to accept messages from them. */
   readonly openNetwork: (peers: PeerDirectory) => Network;
+  /**
+   * Resolves with the ID of the node whose PEER listener has this address, or with the reason why it is unknown. Needed only for
+   * `controller.quorum.bootstrap.servers`.
+   */
+  readonly identifyPeer?: ((endpoint: PeerEndpoint) => Promise<NodeId | string>) | undefined;
   /** The listeners of this node with the addresses that clients and other nodes use. */
   readonly advertised: readonly Listener[];
   /** Returns the ID of a new log directory, a UUID in the form of topic IDs. Default: random. */

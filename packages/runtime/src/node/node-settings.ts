@@ -150,7 +150,9 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
       },
       intervals: {
         retentionMs: config.get('log.retention.check.interval.ms'),
-        cleanMs: config.get('log.cleaner.enable') ? config.get('log.cleaner.backoff.ms') : Infinity,
+        cleanMs: config.get('log.cleaner.enable')
+          ? (image) => brokerConfigIn(image, config).get('log.cleaner.backoff.ms')
+          : Infinity,
         checkpointMs: config.get('log.flush.offset.checkpoint.interval.ms'),
         highWatermarkMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
       },

@@ -4,6 +4,7 @@
 import { Controller } from '@tidemark/controller';
 import {
   DiskError,
+  invariant,
   nodeRole,
   TidemarkError,
   type BrokerId,
@@ -15,10 +16,11 @@ import type { LogFolder } from '@tidemark/log';
 import type { RaftObserver } from '@tidemark/raft';
 import { METADATA_LOG_NAME, METADATA_TOPIC_ID } from '../metadata-batch.ts';
 import { MetadataNode } from '../metadata-node.ts';
-import { PeerDirectory } from '../peer-directory.ts';
+import { PeerDirectory, type VoterAddress } from '../peer-directory.ts';
 import type { MetaProperties } from './meta-properties.ts';
 import type { NodeLog, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
+import { discoverVoters } from './voter-discovery.ts';
 
 export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
   readonly identity: MetaProperties;
@@ -31,7 +33,7 @@ export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
 const TOLD_EVERY_MS = 60_000;
 
 export async function openMetadata(
-  { clock, prng, log, failure, observer, advertised }: NodePorts,
+  { clock, prng, log, failure, observer, advertised, identifyPeer }: NodePorts,
   { config, metadata: settings, metadataLog }: NodeSettings,
   { identity, folder, store, openNetwork, onDiskFull }: MetadataParts,
 ): Promise<MetadataNode> {
@@ -41,7 +43,7 @@ export async function openMetadata(
   // A node without a PEER listener is a single-node cluster, so its endpoint is never used.
   const { host, port } = advertised.find(({ kind }) => kind === 'PEER') ?? { host: 'localhost', port: 0 };
   const endpoint = { host, port };
-  const configuredVoters =
+  let configuredVoters: readonly VoterAddress[] =
     role.membership === 'alone'
       ? [{ nodeId, endpoint }]
       : role.voters.map((voter) => ({
@@ -52,6 +54,19 @@ export async function openMetadata(
   const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
   const partition = await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, metadataLog);
   const network = openNetwork(directory);
+  // The network must be open first: other nodes, and this one, ask it for its ID.
+  if (role.bootstrapServers.length > 0) {
+    invariant(identifyPeer !== undefined, 'bootstrap servers need a way to identify peers');
+    configuredVoters = await discoverVoters({
+      self: { nodeId, endpoint },
+      servers: role.bootstrapServers,
+      needs: !role.isController ? 'one' : partition.nextOffset === 0 ? 'all' : 'none',
+      identify: identifyPeer,
+      clock,
+      log,
+    });
+    directory.configure(configuredVoters);
+  }
   log.info(
     { nodeId, directoryId, membership: role.membership, voters: config.get('controller.quorum.voters') },
     'joining the quorum',

@@ -2,7 +2,6 @@
 
 import {
   NO_LIMIT,
-  nodeRole,
   retryDelayMs,
   shareRetryPolicy,
   SHARE_STATE_TOPIC,
@@ -107,13 +106,8 @@ export function withPriorities(settings: ShareGroupSettings): ShareGroupSettings
 
 export function shareStateTopicSettings(config: BrokerConfig): InternalTopicSettings {
   const replicationFactorSetting = 'share.coordinator.state.topic.replication.factor';
-  const isAlone = nodeRole(config).membership === 'alone';
-  // A single-node cluster can only have one replica, so 1 is the default there.
-  const orOne = (
-    setting: 'share.coordinator.state.topic.min.isr' | typeof replicationFactorSetting,
-  ): number => (isAlone && !config.isSet(setting) ? 1 : config.get(setting));
-  const replicationFactor = orOne(replicationFactorSetting);
-  const minIsr = Math.min(replicationFactor, orOne('share.coordinator.state.topic.min.isr'));
+  const replicationFactor = config.get(replicationFactorSetting);
+  const minIsr = Math.min(replicationFactor, config.get('share.coordinator.state.topic.min.isr'));
   return {
     name: SHARE_STATE_TOPIC,
     partitionCount: config.get('share.coordinator.state.topic.num.partitions'),

@@ -1,6 +1,6 @@
 // The settings of `__schedules`.
 
-import { nodeRole, SCHEDULES_TOPIC, type BrokerConfig } from '@tidemark/core';
+import { SCHEDULES_TOPIC, type BrokerConfig } from '@tidemark/core';
 import { MAX_SCHEDULED_BYTES } from '@tidemark/schedule';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 
@@ -14,11 +14,7 @@ const TOMBSTONE_MS = 7 * 86_400_000;
 
 export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSettings {
   const replicationFactorSetting = 'schedules.topic.replication.factor';
-  const isAlone = nodeRole(config).membership === 'alone';
-  // A single-node cluster can only have one replica, so 1 is the default there.
-  const orOne = (setting: 'schedules.topic.min.isr' | typeof replicationFactorSetting): number =>
-    isAlone && !config.isSet(setting) ? 1 : config.get(setting);
-  const replicationFactor = orOne(replicationFactorSetting);
+  const replicationFactor = config.get(replicationFactorSetting);
   return {
     name: SCHEDULES_TOPIC,
     partitionCount: config.get('schedules.topic.num.partitions'),
@@ -29,7 +25,7 @@ export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSetti
       'compression.type': 'producer',
       'delete.retention.ms': String(TOMBSTONE_MS),
       'max.message.bytes': String(MAX_SCHEDULED_BYTES + OVERHEAD_BYTES),
-      'min.insync.replicas': String(Math.min(replicationFactor, orOne('schedules.topic.min.isr'))),
+      'min.insync.replicas': String(Math.min(replicationFactor, config.get('schedules.topic.min.isr'))),
       'segment.bytes': String(config.get('schedules.topic.segment.bytes')),
     },
   };

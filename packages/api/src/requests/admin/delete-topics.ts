@@ -37,7 +37,10 @@ export const deleteTopics = defineRequest({
     request: DeleteTopicsRequestOutput,
     call: Call,
   ): Promise<DeleteTopicsResponse> {
-    const wanted = request.topics.map(checked);
+    const wanted = request.topics.map((topic) =>
+      // The controller checks its own setting, too.
+      context.config.get('delete.topic.enable') ? checked(topic) : failure('TOPIC_DELETION_DISABLED'),
+    );
     const response = await withinTime(context.clock, request.timeoutMs, () =>
       decided(
         context,

@@ -4,10 +4,12 @@ import {
   type BrokerConfig,
   brokerConfigWith,
   type ConfigEntry as Entry,
+  defaultReplicationFactor,
   failure,
   type Failure,
   groupConfigOf,
   isFailure,
+  minInsyncReplicas,
   topicConfigOf,
 } from '@tidemark/core';
 import {
@@ -70,16 +72,42 @@ export function configInForce(context: NodeContext): BrokerConfig {
   return brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(context.self));
 }
 
+/** Replaces the defaults that depend on the state of the cluster. Values that were set are reported as they are. */
+function withDefaults(
+  entries: readonly Entry[],
+  defaults: Readonly<Record<string, number>>,
+): readonly Entry[] {
+  return entries.map((entry) => {
+    const value = entry.source.kind === 'default' ? defaults[entry.name] : undefined;
+    return value === undefined ? entry : { ...entry, value: String(value) };
+  });
+}
+
+function brokerEntries(context: NodeContext): readonly Entry[] {
+  const config = configInForce(context);
+  const factor = defaultReplicationFactor(config, context.metadata.image.brokers().length);
+  return withDefaults(config.entries(), {
+    'default.replication.factor': factor,
+    'min.insync.replicas': minInsyncReplicas(topicConfigOf(config, new Map()), factor),
+  });
+}
+
 function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readonly Entry[] | Failure {
   const { image } = context.metadata;
   switch (resource.type) {
     case 'CONFIG_RESOURCE_TYPE_TOPIC': {
       const name = checkTopicName(resource.name);
       if (isFailure(name)) return name;
-      if (image.topicByName(name) === undefined) {
+      const topic = image.topicByName(name);
+      if (topic === undefined) {
         return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`);
       }
-      return topicConfigOf(configInForce(context), image.topicConfigs(name)).entries();
+      const config = topicConfigOf(configInForce(context), image.topicConfigs(name));
+      const factor = topic.partitions.reduce(
+        (least, { replicas }) => Math.min(least, replicas.length),
+        Infinity,
+      );
+      return withDefaults(config.entries(), { 'min.insync.replicas': minInsyncReplicas(config, factor) });
     }
     case 'CONFIG_RESOURCE_TYPE_BROKER': {
       if (resource.name === '') {
@@ -89,7 +117,7 @@ function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readon
           .entries()
           .filter(({ name }) => set.has(name));
       }
-      if (resource.name === String(context.self)) return configInForce(context).entries();
+      if (resource.name === String(context.self)) return brokerEntries(context);
       return failure(
         'INVALID_REQUEST',
         `this is broker ${context.self}; ask broker ${resource.name} for its configs, or leave the name empty for the cluster-wide configs`,

@@ -1,7 +1,7 @@
 // ClusterService.GetMetadata: returns the brokers, and the partitions and leaders of the requested topics. If auto.create.topics.enable is
 // set (default: off), missing topics that are requested by name are created first, as in Kafka.
 
-import { isFailure, isTopicName } from '@tidemark/core';
+import { isFailure, isInternalTopic, isTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import type { NodeContext } from '../../node.ts';
@@ -41,7 +41,7 @@ async function createMissing(
     ({ name, topicId }) =>
       topicId === '' &&
       isTopicName(name) &&
-      !name.startsWith('__') &&
+      !isInternalTopic(name) &&
       image.topicByName(name) === undefined &&
       mayCreate(name),
   );
