@@ -12,6 +12,8 @@ export const formatLevels = {
   initial: 1,
   /** Stored settings with `flush.ms=0`, or with a `retention.bytes` below -1. */
   kafkaConfigRanges: 2,
+  /** Records with timestamps before 1970. Followers at level 1 reject their batches. */
+  negativeTimestamps: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

@@ -27,7 +27,8 @@ export function headerFault(batch: BatchHeader, rules: ValidationRules): BatchFa
     attributesFault(batch, fromClient, fromBroker) ??
     (fromClient ? clientCountFault(batch) : replicaCountFault(batch)) ??
     spaceFault(batch) ??
-    timestampFault(batch, fromClient, rules) ??
+    timestampFault(batch.baseTimestamp, rules) ??
+    timestampFault(batch.maxTimestamp, rules) ??
     producerFault(batch, fromBroker)
   );
 }
@@ -99,29 +100,22 @@ function spaceFault(batch: BatchHeader): BatchFault | undefined {
   );
 }
 
-function timestampFault(
-  batch: BatchHeader,
-  fromClient: boolean,
-  rules: ValidationRules,
-): BatchFault | undefined {
-  const { baseTimestamp, maxTimestamp } = batch;
-  for (const timestamp of [baseTimestamp, maxTimestamp]) {
-    if (timestamp < -1 || !Number.isSafeInteger(timestamp)) {
-      return untimely(
-        `has timestamp ${timestamp}. Timestamps are milliseconds from 0 to 2^53 - 1, or -1 for none.`,
-      );
-    }
-  }
-  // After compaction or with LogAppendTime, the base timestamp is no longer the timestamp of the first record.
-  if (!fromClient) return undefined;
-  const latest = rules.latestTimestampMs ?? Number.MAX_SAFE_INTEGER;
-  return maxTimestamp > latest ? lateFault(maxTimestamp, latest) : undefined;
-}
+/** Leaves room for the difference to the current time, relative to which compaction stores the timestamps of a batch. */
+const MIN_TIMESTAMP = -(2 ** 52);
 
-export const lateFault = (timestamp: number, latest: number): BatchFault =>
-  untimely(
-    `has max timestamp ${timestamp}, after the latest accepted one, ${latest} (message.timestamp.after.max.ms). Check the producer's clock.`,
+/** Checks that a timestamp can be stored. The limits of the topic apply to the records, not to the header. */
+export function timestampFault(timestamp: number, rules: ValidationRules): BatchFault | undefined {
+  if (timestamp < MIN_TIMESTAMP || !Number.isSafeInteger(timestamp)) {
+    return untimely(
+      `has timestamp ${timestamp}. Timestamps are milliseconds from -2^52 to 2^53 - 1, or -1 for none.`,
+    );
+  }
+  if (timestamp >= -1 || rules.origin === 'replica' || rules.acceptNegativeTimestamps === true)
+    return undefined;
+  return untimely(
+    `has timestamp ${timestamp}. Timestamps before 1970 need metadata.version 2: upgrade all nodes, then run: tidemark cluster upgrade`,
   );
+}
 
 /**
  * Producer id, epoch and base sequence must all be set or all be unset. Without a producer id, an epoch and sequence of 0 are accepted like

@@ -3,7 +3,7 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
-import { lateFault } from './batch-header-rules.ts';
+import { timestampFault } from './batch-header-rules.ts';
 import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import { hasHeaderWith, viewOf } from './record-header.ts';
@@ -61,9 +61,8 @@ function walkFault(
         `has an invalid record ${index} of ${recordCount}: ${frame.fault}. Encode the batch again.`,
       );
     if (frame.keyLength < 0 && rules.requireKeys === true && !batch.isControl) {
-      return invalid(
-        `has no key in record ${index} of ${recordCount}, but the topic is compacted (cleanup.policy). Set a key for every record.`,
-      );
+      const text = `has no key in record ${index} of ${recordCount}, but the topic is compacted (cleanup.policy). Set a key for every record.`;
+      return { ...invalid(text), records: invalidRecords(bytes, start, end, batch, rules) };
     }
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
       batch.hasMarkedHeader = hasHeaderWith(bytes, frame, markedHeader);
@@ -76,7 +75,7 @@ function walkFault(
     }
     previous = delta;
     if (frame.timestampDelta < minDelta) minDelta = frame.timestampDelta;
-    if (frame.timestampDelta < minTimedDelta && frame.timestampDelta >= -baseTimestamp) {
+    if (frame.timestampDelta < minTimedDelta && baseTimestamp + frame.timestampDelta !== -1) {
       minTimedDelta = frame.timestampDelta;
     }
     if (frame.timestampDelta > maxDelta) maxDelta = frame.timestampDelta;
@@ -88,43 +87,65 @@ function walkFault(
   }
   if (recordCount === 0) return undefined;
   const [smallest, largest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta];
-  return (
-    timestampsFault(batch, smallest, largest, rules) ?? tooEarlyFault(baseTimestamp + minTimedDelta, rules)
-  );
+  const fault =
+    timestampFault(smallest, rules) ?? timestampFault(largest, rules) ?? maximumFault(batch, largest, rules);
+  if (fault !== undefined || rules.origin === 'replica') return fault;
+  const text = outOfLimits(baseTimestamp + minTimedDelta, largest, rules);
+  if (text === undefined) return undefined;
+  return { error: 'INVALID_TIMESTAMP', text, records: invalidRecords(bytes, start, end, batch, rules) };
 }
 
 /**
- * The maximum timestamp goes into the time index, so it must be correct. That of a client is corrected. Batches with LogAppendTime have the
- * broker's timestamp.
+ * The maximum timestamp goes into the time index, so it must be correct. That of a client is corrected. As in Kafka, it is -1 if all records are
+ * from before 1970. Batches with LogAppendTime have the broker's timestamp.
  */
-function timestampsFault(
+function maximumFault(
   batch: ValidatedBatch,
-  smallest: number,
   largest: number,
-  { origin, latestTimestampMs = Number.MAX_SAFE_INTEGER }: ValidationRules,
+  { origin }: ValidationRules,
 ): BatchFault | undefined {
-  if (smallest < -1 || !Number.isSafeInteger(smallest) || !Number.isSafeInteger(largest)) {
-    const text = `has timestamps from ${smallest} to ${largest}. Timestamps are milliseconds from 0 to 2^53 - 1, or -1 for none.`;
-    return { error: 'INVALID_TIMESTAMP', text };
-  }
-  if (batch.timestampType !== 'CreateTime' || largest === batch.maxTimestamp) return undefined;
-  if (origin === 'replica') {
-    const text = `has max timestamp ${batch.maxTimestamp}, but the largest timestamp of its records is ${largest}. Set it to that value.`;
-    return { error: 'INVALID_TIMESTAMP', text };
-  }
-  if (largest > latestTimestampMs) return lateFault(largest, latestTimestampMs);
-  batch.maxTimestamp = largest;
-  return undefined;
+  if (batch.timestampType !== 'CreateTime') return undefined;
+  if (origin !== 'replica') batch.maxTimestamp = Math.max(-1, largest);
+  if (Math.max(-1, batch.maxTimestamp) === Math.max(-1, largest)) return undefined;
+  const text = `has max timestamp ${batch.maxTimestamp}, but the largest timestamp of its records is ${largest}. Set it to that value.`;
+  return { error: 'INVALID_TIMESTAMP', text };
 }
 
-/** `smallest`: the smallest timestamp of the records that have one. */
-function tooEarlyFault(smallest: number, rules: ValidationRules): BatchFault | undefined {
-  const earliest = rules.earliestTimestampMs ?? -1;
-  if (rules.origin !== 'replica' && smallest < earliest) {
-    const text = `has a record with timestamp ${smallest}, before the earliest accepted one, ${earliest} (message.timestamp.before.max.ms). Check the producer's clock.`;
-    return { error: 'INVALID_TIMESTAMP', text };
+/** Describes which limit of the topic the timestamps break. `smallest` is that of the records that have a timestamp. */
+function outOfLimits(smallest: number, largest: number, rules: ValidationRules): string | undefined {
+  const { earliestTimestampMs: earliest = -Infinity, latestTimestampMs: latest = Infinity } = rules;
+  if (largest > latest) {
+    return `has max timestamp ${largest}, after the latest accepted one, ${latest} (message.timestamp.after.max.ms). Check the producer's clock.`;
   }
-  return undefined;
+  if (smallest >= earliest) return undefined;
+  return `has a record with timestamp ${smallest}, before the earliest accepted one, ${earliest} (message.timestamp.before.max.ms). Check the producer's clock.`;
+}
+
+/** Limits the size of the response. */
+const MAX_INVALID_RECORDS = 1_000;
+
+/** See `BatchFault.records`. Reads the batch a second time, so that valid batches do not pay for it. */
+function invalidRecords(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  batch: ValidatedBatch,
+  rules: ValidationRules,
+): number[] {
+  const frame = new RecordFrame();
+  const indexes: number[] = [];
+  for (
+    let index = 0, at = start;
+    index < batch.recordCount && indexes.length < MAX_INVALID_RECORDS;
+    index++
+  ) {
+    at = frame.read(bytes, at, end);
+    if (at < 0) break;
+    const timestamp = batch.baseTimestamp + frame.timestampDelta;
+    const isUntimely = timestamp !== -1 && outOfLimits(timestamp, timestamp, rules) !== undefined;
+    if (isUntimely || (frame.keyLength < 0 && rules.requireKeys === true)) indexes.push(index);
+  }
+  return indexes;
 }
 
 function compressionFault(inflated: Failure, batch: ValidatedBatch): BatchFault {

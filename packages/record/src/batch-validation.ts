@@ -17,6 +17,11 @@ import { recordsFault } from './batch-records-rules.ts';
 import { viewOf } from './record-header.ts';
 import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 
+export interface RejectedBatches extends Failure {
+  /** See `BatchFault.records`. Only if the first batch is the invalid one. */
+  readonly invalidRecords?: readonly number[];
+}
+
 export interface ValidatedBatches {
   readonly ok: true;
   /** At least one. */
@@ -28,7 +33,10 @@ export interface ValidatedBatches {
  * batches (a retry may help), INVALID_RECORD for intact batches that break a rule, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE,
  * INVALID_TIMESTAMP and UNSUPPORTED_COMPRESSION_TYPE.
  */
-export function validateBatches(input: Uint8Array, rules: ValidationRules): ValidatedBatches | Failure {
+export function validateBatches(
+  input: Uint8Array,
+  rules: ValidationRules,
+): ValidatedBatches | RejectedBatches {
   const batches: ValidatedBatch[] = [];
   // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
   const bytes = viewOf(input, 0, input.length);
@@ -97,6 +105,7 @@ function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
 }
 
-function refuse(at: number, fault: BatchFault): Failure {
-  return failure(fault.error, `The batch at byte ${at} ${fault.text}`);
+function refuse(at: number, { error, text, records }: BatchFault): RejectedBatches {
+  const failed = failure(error, `The batch at byte ${at} ${text}`);
+  return at === 0 && records !== undefined ? { ...failed, invalidRecords: records } : failed;
 }

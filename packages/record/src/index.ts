@@ -44,7 +44,7 @@ export {
   type BatchBuilderOptions,
   type BuildOptions,
 } from './batch-builder.ts';
-export { validateBatches, type ValidatedBatches } from './batch-validation.ts';
+export { validateBatches, type RejectedBatches, type ValidatedBatches } from './batch-validation.ts';
 export {
   compressionCode,
   compressionFromCode,

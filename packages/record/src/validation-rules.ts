@@ -24,6 +24,8 @@ export interface ValidationRules {
   /** Limits for record timestamps (`message.timestamp.before.max.ms`, `.after.max.ms`). Others fail with INVALID_TIMESTAMP. */
   readonly earliestTimestampMs?: number | undefined;
   readonly latestTimestampMs?: number | undefined;
+  /** Accepts timestamps before 1970 from clients. Default: false. Replicas always accept them. */
+  readonly acceptNegativeTimestamps?: boolean | undefined;
   /** Sets `hasMarkedHeader` of batches with a record header whose key begins with these bytes. */
   readonly markedHeader?: Uint8Array | undefined;
   /** If false, records are neither decompressed nor checked. Default: true. */
@@ -46,4 +48,6 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp'> & {
 export interface BatchFault {
   readonly error: ErrorName;
   readonly text: string;
+  /** The indexes of the first records that lack a required key or have a timestamp outside of the limits (KIP-467). */
+  readonly records?: readonly number[];
 }

@@ -295,7 +295,25 @@ describe('Validating incoming batches', () => {
         baseTimestamp: Number.MAX_SAFE_INTEGER,
         maxTimestamp: Number.MAX_SAFE_INTEGER,
       });
-      refused(huge, 'INVALID_TIMESTAMP', 'has timestamps from');
+      refused(huge, 'INVALID_TIMESTAMP', 'Timestamps are milliseconds');
+    });
+
+    it('can be before 1970 if the cluster allows it, and then count as none in the header', () => {
+      const old = patched(times(10, 5), { baseTimestamp: -20, maxTimestamp: -20 });
+      const allowed = { acceptNegativeTimestamps: true };
+      const valid = validateBatches(old, { ...rules, ...allowed });
+      expect(valid.ok && valid.batches[0]!.maxTimestamp).to.equal(-1);
+      accepted(old, { origin: 'replica' });
+      refused(old, 'INVALID_TIMESTAMP', 'a record with timestamp -25', {
+        ...allowed,
+        earliestTimestampMs: -24,
+      });
+      refused(
+        patched(times(5), { baseTimestamp: -(2 ** 52) - 1 }),
+        'INVALID_TIMESTAMP',
+        'Timestamps are milliseconds',
+        allowed,
+      );
     });
 
     it('correct the maximum timestamp in the header of a client, because the time index uses it', () => {
@@ -323,7 +341,7 @@ describe('Validating incoming batches', () => {
       refused(
         patched(times(10, 5), { baseTimestamp: 2, maxTimestamp: 2 }),
         'INVALID_TIMESTAMP',
-        'timestamps from -3 to 2',
+        'timestamp -3. Timestamps before 1970 need metadata.version 2',
       );
     });
 

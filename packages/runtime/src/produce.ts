@@ -12,6 +12,7 @@ import {
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
+import type { MetadataImage } from '@tidemark/controller';
 import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX } from '@tidemark/record';
 import type { FirstSequences } from './first-sequences.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
@@ -61,6 +62,7 @@ export class ProducePath {
   readonly #find: (address: PartitionAddress) => Partition | Failure;
   readonly #clock: Clock;
   readonly #codecs: Codecs;
+  readonly #image: () => MetadataImage;
   readonly #limits: ProduceLimits;
   readonly #joins: TransactionJoins;
   readonly #observer: ReplicaObserver | undefined;
@@ -72,6 +74,7 @@ export class ProducePath {
     find: (address: PartitionAddress) => Partition | Failure,
     clock: Clock,
     codecs: Codecs,
+    image: () => MetadataImage,
     limits: ProduceLimits,
     joins: TransactionJoins,
     firstSequences: FirstSequences,
@@ -80,6 +83,7 @@ export class ProducePath {
     this.#find = find;
     this.#clock = clock;
     this.#codecs = codecs;
+    this.#image = image;
     this.#limits = limits;
     this.#joins = joins;
     this.#firstSequences = firstSequences;
@@ -144,6 +148,7 @@ export class ProducePath {
       maxBatches: this.#limits.maxBatchesPerPartition,
       codecs: this.#codecs,
       requireKeys: settings.requiresKeys,
+      acceptNegativeTimestamps: this.#image().allows('negativeTimestamps'),
       earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
       markedHeader: this.onScheduled === undefined ? undefined : SCHEDULE_HEADER_PREFIX,

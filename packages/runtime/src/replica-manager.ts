@@ -237,6 +237,7 @@ export class ReplicaManager implements TransactionPartitions {
       find,
       clock,
       options.codecs,
+      () => this.image,
       limits,
       this.#joins,
       this.#firstSequences,

@@ -2,7 +2,13 @@
 // stream's requests are appended in the order in which they arrive.
 
 import { encodeUtf8, failure, type Failure, isFailure } from '@tidemark/core';
-import { BatchBuilder, type RecordHeader, DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/record';
+import {
+  BatchBuilder,
+  type RecordHeader,
+  type RejectedBatches,
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+} from '@tidemark/record';
 import {
   failureDetail,
   MalformedRequest,
@@ -84,6 +90,11 @@ function checkPartition(
   return isFailure(bytes) ? bytes : { address, currentLeaderEpoch, bytes };
 }
 
+const errorFields = ({ invalidRecords, ...failed }: RejectedBatches) => ({
+  error: failureDetail(failed),
+  ...(invalidRecords && { invalidRecords }),
+});
+
 export function produceAnswerOf(
   wire: ProducePartitionOutput,
   result: ProduceOutcome | Failure,
@@ -95,7 +106,7 @@ export function produceAnswerOf(
     topic: outcome?.topic ?? wire.topic,
     topicId: outcome?.topicId ?? wire.topicId,
     partition: wire.partition,
-    ...(failed === undefined ? {} : { error: failureDetail(failed) }),
+    ...(failed === undefined ? {} : errorFields(failed)),
     baseOffset: receipt?.baseOffset ?? -1,
     logAppendTimeMs: receipt?.logAppendTimeMs ?? -1,
     logStartOffset: receipt?.logStartOffset ?? -1,
