@@ -59,9 +59,14 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
 
   const plain = (host: string): SaslExchange => ({
     async next(message) {
-      const [, user = '', password = '', ...rest] = Buffer.from(message).toString('utf8').split('\0');
+      const [authorizationId, user = '', password = '', ...rest] = Buffer.from(message)
+        .toString('utf8')
+        .split('\0');
       if (user === '' || password === '' || rest.length > 0 || message.length > MAX_PLAIN_BYTES) {
         throw errorOf(await logins.refuse(host, '', 'a PLAIN message is malformed'));
+      }
+      if (authorizationId !== '' && authorizationId !== user) {
+        throw errorOf(await logins.refuse(host, user, 'a PLAIN message asks to act as another user'));
       }
       const mechanism = mechanismsOf(user)[0] ?? 'SCRAM-SHA-256';
       const client = new ScramClient(mechanism, user, password);
