@@ -49,7 +49,7 @@ export function checkProducer(
   // Its next transaction can only begin when this one is complete.
   if (isNextProducer(current, request)) return CONCURRENT;
   if (repeats(request, current)) return undefined;
-  if (producerId === current.previousProducerId) return fencedBefore(request);
+  if (producerId >= 0 && producerId === current.previousProducerId) return fencedBefore(request);
   if (producerId !== current.producerId) return unknownProducer(transactionalId, producerId);
   return producerEpoch === current.producerEpoch ? undefined : fenced(request, current);
 }
