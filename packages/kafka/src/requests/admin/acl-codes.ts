@@ -4,9 +4,11 @@
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '@tidemark/core';
 import type { Acl, AclOutput } from '@tidemark/messages';
 
-const RESOURCE_TYPES = ['unknown', '', ...aclResourceTypes, 'delegation-token', 'user'];
+const OTHER_RESOURCE_TYPES = ['delegation-token', 'user'];
+const OTHER_OPERATIONS = ['create-tokens', 'describe-tokens', 'two-phase-commit'];
+const RESOURCE_TYPES = ['unknown', '', ...aclResourceTypes, ...OTHER_RESOURCE_TYPES];
 const PATTERN_TYPES = ['unknown', '', 'match', ...aclPatternTypes];
-const OPERATIONS = ['unknown', '', ...aclOperations, 'create-tokens', 'describe-tokens', 'two-phase-commit'];
+const OPERATIONS = ['unknown', '', ...aclOperations, ...OTHER_OPERATIONS];
 const PERMISSIONS = ['unknown', '', 'deny', 'allow'];
 
 const nameIn = (names: readonly string[], code: number): string => names[code] ?? `number ${code}`;
@@ -32,8 +34,7 @@ export const aclOf = (codes: AclCodes): AclOutput => ({
   permission: nameIn(PERMISSIONS, codes.permissionType),
 });
 
-/** Filters have other field names than ACLs. */
-export const aclFilterOf = (wire: {
+interface FilterCodes {
   readonly resourceTypeFilter: number;
   readonly resourceNameFilter: string | null;
   readonly patternTypeFilter: number;
@@ -41,8 +42,16 @@ export const aclFilterOf = (wire: {
   readonly hostFilter: string | null;
   readonly operation: number;
   readonly permissionType: number;
-}): AclOutput =>
-  aclOf({
+}
+
+export interface AclSelection {
+  readonly filter: AclOutput;
+  /** Only if `api` cannot express Kafka's filter: which of the ACLs that `filter` finds are meant. */
+  readonly isMeant?: (acl: Acl) => boolean;
+}
+
+export function aclSelectionOf(wire: FilterCodes): AclSelection {
+  const filter = aclOf({
     resourceType: wire.resourceTypeFilter,
     resourceName: wire.resourceNameFilter,
     patternType: wire.patternTypeFilter,
@@ -51,6 +60,24 @@ export const aclFilterOf = (wire: {
     operation: wire.operation,
     permissionType: wire.permissionType,
   });
+  // No ACL has an empty field, whereas in `api` an empty field matches all of them.
+  const isImpossible =
+    [wire.resourceNameFilter, wire.principalFilter, wire.hostFilter].includes('') ||
+    OTHER_RESOURCE_TYPES.includes(filter.resourceType) ||
+    OTHER_OPERATIONS.includes(filter.operation);
+  if (isImpossible) {
+    return { filter: { ...filter, resourceType: '', patternType: '', operation: '' }, isMeant: () => false };
+  }
+  if (filter.patternType !== 'match') return { filter };
+  // All ACLs that apply to the resource (KIP-290).
+  const name = filter.resourceName;
+  return {
+    filter: { ...filter, resourceName: '', patternType: '' },
+    isMeant: ({ resourceName = '', patternType }) =>
+      name === '' ||
+      (patternType === 'prefixed' ? name.startsWith(resourceName) : [name, '*'].includes(resourceName)),
+  };
+}
 
 export const aclCodes = (acl: Acl) => ({
   resourceType: RESOURCE_TYPES.indexOf(acl.resourceType!),
