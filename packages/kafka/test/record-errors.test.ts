@@ -21,7 +21,7 @@ const callWith = (response: object): KafkaCall =>
 
 describe('errors of requests for records', () => {
   it('let consumers look for the leader while there is none', async () => {
-    const codeFor = async (name: ErrorName): Promise<number> => {
+    const codeFor = async (name: ErrorName, version = 12): Promise<number> => {
       const result: FetchAnswer = {
         ...{ ...place, error: errorDetail(name, ''), highWatermark: -1, lastStableOffset: -1 },
         ...{ logStartOffset: -1, leaderEpoch: -1, parts: [], sizeBytes: 0, positionId: 0 },
@@ -32,18 +32,23 @@ describe('errors of requests for records', () => {
         ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1, sessionId: 0, sessionEpoch: -1 },
         ...{ topics: [{ topic: 'orders', topicId: '', partitions: [partition] }], forgottenTopicsData: [] },
       };
-      const response = await fetchHandler.handle(callWith({ results: [result], throttleMs: 0 }), request);
+      const response = await fetchHandler.handle(
+        { ...callWith({ results: [result], throttleMs: 0 }), version },
+        request,
+      );
       const { responses } = response as { responses: { partitions: { errorCode: number }[] }[] };
       return responses[0]!.partitions[0]!.errorCode;
     };
     const { code } = errorTable.NOT_LEADER_OR_FOLLOWER;
     expect(await codeFor('LEADER_NOT_AVAILABLE')).to.equal(code);
     expect(await codeFor('REQUEST_TIMED_OUT')).to.equal(code);
+    expect(await codeFor('KAFKA_STORAGE_ERROR', 5)).to.equal(code);
+    expect(await codeFor('KAFKA_STORAGE_ERROR', 6)).to.equal(errorTable.KAFKA_STORAGE_ERROR.code);
     expect(await codeFor('OFFSET_OUT_OF_RANGE')).to.equal(errorTable.OFFSET_OUT_OF_RANGE.code);
   });
 
   it('let producers repeat records that a busy broker has not taken', () => {
-    const codeFor = (name: ErrorName): number => {
+    const codeFor = (name: ErrorName, version = 9): number => {
       const result: ProduceAnswer = {
         ...{
           ...place,
@@ -54,12 +59,14 @@ describe('errors of requests for records', () => {
         },
         ...{ leaderEpoch: -1, inSyncReplicas: [], onDisk: false, duplicate: false },
       };
-      const { responses } = produceResponse(context, { results: [result], throttleMs: 0 }, 9);
+      const { responses } = produceResponse(context, { results: [result], throttleMs: 0 }, version);
       return responses[0]!.partitionResponses[0]!.errorCode;
     };
     const { code } = errorTable.NOT_ENOUGH_REPLICAS;
     expect(codeFor('THROTTLING_QUOTA_EXCEEDED')).to.equal(code);
     expect(codeFor('REPLICA_NOT_AVAILABLE')).to.equal(code);
+    expect(codeFor('KAFKA_STORAGE_ERROR', 3)).to.equal(errorTable.NOT_LEADER_OR_FOLLOWER.code);
+    expect(codeFor('KAFKA_STORAGE_ERROR', 4)).to.equal(errorTable.KAFKA_STORAGE_ERROR.code);
     expect(codeFor('RECORD_LIST_TOO_LARGE')).to.equal(errorTable.RECORD_LIST_TOO_LARGE.code);
   });
 

@@ -204,7 +204,7 @@ describe('share groups over the Kafka protocol', () => {
     await a.fetch();
     expect(await other.take()).equal('GROUP_AUTHORIZATION_FAILED');
     other.epoch = -1;
-    expect(await other.acknowledge()).equal('SHARE_SESSION_NOT_FOUND');
+    expect(await other.acknowledge()).equal('GROUP_AUTHORIZATION_FAILED');
     other.client.close();
     expect(await a.acknowledge([0, 11, ACCEPT])).equal('ok');
   });

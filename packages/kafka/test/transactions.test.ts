@@ -224,7 +224,11 @@ describe('transactions over the Kafka protocol', () => {
       const loading = { error: { code: errorTable.COORDINATOR_LOAD_IN_PROGRESS.code } };
       const run = () => Promise.resolve(refusals-- > 0 ? loading : { producerId: 7, producerEpoch: 0 });
       const call = { version: 5, run, context: { clock } } as unknown as KafkaCall;
-      const response = await handler.handle(call, { transactionalId: 'early', producerId: -1 });
+      const response = await handler.handle(call, {
+        transactionalId: 'early',
+        producerId: -1,
+        producerEpoch: -1,
+      });
       const { errorCode } = response as ResponseOf<typeof messages.initProducerId>;
       return errorCode === 0 ? 'ok' : errorName(errorCode);
     };

@@ -7,15 +7,15 @@ import { fetch } from '../messages/fetch.ts';
 import { byTopic, errorCode, errorCodeWithout, serve } from '../server/handler.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
+import { checkEpochs, namesEpoch, OUT_OF_RANGE, type FetchResult } from './diverging-epochs.ts';
+import { partitionError } from './partition-error.ts';
+import { lastOfEach, partitionKey } from './repeats.ts';
 
 /**
  * The partition has no leader yet, or the broker is shutting down. The Java consumer would throw an exception. It handles
  * NOT_LEADER_OR_FOLLOWER by looking for the leader again.
  */
-const partitionError = errorCodeWithout(
-  ['LEADER_NOT_AVAILABLE', 'REQUEST_TIMED_OUT'],
-  'NOT_LEADER_OR_FOLLOWER',
-);
+const codeOf = errorCodeWithout(['LEADER_NOT_AVAILABLE', 'REQUEST_TIMED_OUT'], 'NOT_LEADER_OR_FOLLOWER');
 
 /**
  * Clients expect a list for committed data, and null for uncommitted data. kafkajs 2.2.4 expects the list in the order of first offsets, and
@@ -24,12 +24,20 @@ const partitionError = errorCodeWithout(
 const abortedAnswer = ({ abortedTransactions }: FetchAnswer) =>
   abortedTransactions.toSorted((one, other) => one.firstOffset - other.firstOffset);
 
-const partitionAnswer = (isCommitted: boolean) => (result: FetchAnswer) => ({
+function errorCodeOf(result: FetchAnswer, version: number): number {
+  const code = codeOf(partitionError(result, version >= 13));
+  // Clients know this error from version 6 on.
+  const isUnknown = code === errorTable.KAFKA_STORAGE_ERROR.code && version < 6;
+  return isUnknown ? errorTable.NOT_LEADER_OR_FOLLOWER.code : code;
+}
+
+const partitionAnswer = (isCommitted: boolean, version: number) => (result: FetchResult) => ({
   partitionIndex: result.partition,
-  errorCode: partitionError(result.error),
+  errorCode: errorCodeOf(result, version),
   highWatermark: result.highWatermark,
   lastStableOffset: result.lastStableOffset,
   logStartOffset: result.logStartOffset,
+  divergingEpoch: result.divergingEpoch,
   abortedTransactions: isCommitted ? abortedAnswer(result) : null,
   ...(result.currentLeader === undefined ? {} : { currentLeader: result.currentLeader }),
   records: result.parts,
@@ -41,13 +49,20 @@ export const fetchHandler = serve(fetch, {
   async handle({ context, run, version, fetchSessions }, request) {
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
     const now = (): number => context.clock.monotonicMs();
-    const partitions = request.topics.flatMap(({ topic, topicId, partitions: wanted }) =>
-      wanted.map(({ partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes }) => ({
-        ...{ topic, topicId, partition, currentLeaderEpoch, fetchOffset },
-        partitionMaxBytes: partitionMaxBytes || 1,
+    const named = request.topics.flatMap(({ topic, topicId, partitions: wanted }) =>
+      wanted.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes }) => ({
+        topic,
+        topicId,
+        partition,
+        currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
+        // Clients reset their position after OFFSET_OUT_OF_RANGE.
+        fetchOffset: fetchOffset < 0 ? OUT_OF_RANGE : fetchOffset,
+        lastFetchedEpoch,
+        partitionMaxBytes: Math.max(1, partitionMaxBytes),
         positionId: 0,
       })),
     );
+    const partitions = lastOfEach(named, partitionKey);
     const forgotten = request.forgottenTopicsData.flatMap(({ topic, topicId, partitions: indexes }) =>
       indexes.map((partition) => ({ topic, topicId, partition })),
     );
@@ -56,19 +71,24 @@ export const fetchHandler = serve(fetch, {
     if (typeof fetching === 'string') return { ...NOTHING, errorCode: errorTable[fetching].code };
     // A client ends a session with an empty request.
     if (fetching.partitions.length === 0) return NOTHING;
+    const checked = fetching.partitions.some(namesEpoch)
+      ? await checkEpochs({ run }, fetching.partitions)
+      : undefined;
     const asked: FetchRequestOutput = {
       // In Kafka, clients that ask for at least 0 bytes do not wait. In `api`, 0 stands for the default.
-      ...{ maxWaitMs: minBytes === 0 ? 0 : maxWaitMs, minBytes, maxBytes: maxBytes || 1 },
+      maxWaitMs: minBytes <= 0 ? 0 : Math.max(0, maxWaitMs),
+      minBytes: Math.max(0, minBytes),
+      maxBytes: Math.max(1, maxBytes),
       decodeRecords: false,
       isolationLevel: isolationLevel(request.isolationLevel),
-      partitions: fetching.partitions as FetchPartitionOutput[],
+      partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };
     const { results, throttleMs } = await run(requests.fetch, asked);
-    const answer = fetching.finish(results, now());
+    const answer = fetching.finish(checked?.complete(results) ?? results, now());
     const topics = byTopic(
       answer.results,
       ({ topic, topicId }) => (version >= 13 ? topicId : topic),
-      partitionAnswer(asked.isolationLevel === 'ISOLATION_LEVEL_READ_COMMITTED'),
+      partitionAnswer(asked.isolationLevel === 'ISOLATION_LEVEL_READ_COMMITTED', version),
     );
     return {
       throttleTimeMs: throttleMs,

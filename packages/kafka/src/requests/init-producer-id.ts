@@ -31,7 +31,9 @@ const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 export const initProducerIdHandler = serve(initProducerId, {
   async handle({ run, version, context }, request) {
     const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request;
-    if (transactionalId === '') return { errorCode: errorTable.INVALID_REQUEST.code, ...NO_PRODUCER };
+    const isIncomplete = (producerId === -1) !== (producerEpoch === -1);
+    if (transactionalId === '' || isIncomplete)
+      return { errorCode: errorTable.INVALID_REQUEST.code, ...NO_PRODUCER };
     const expected = producerId < 0 ? {} : { producerId, producerEpoch };
     const asked = {
       transactionalId: transactionalId ?? '',

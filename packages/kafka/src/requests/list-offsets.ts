@@ -4,6 +4,8 @@ import { requests } from '@tidemark/api';
 import { listOffsets } from '../messages/list-offsets.ts';
 import { byTopic, errorCode, serve } from '../server/handler.ts';
 import { isolationLevel } from './isolation-level.ts';
+import { partitionError } from './partition-error.ts';
+import { lastOfEach, partitionKey } from './repeats.ts';
 
 /** Special timestamps for tiered storage, which this broker does not have. All data is local. */
 const EARLIEST_LOCAL = -4;
@@ -23,7 +25,8 @@ export const listOffsetsHandler = serve(listOffsets, {
   async handle({ run }, { topics, isolationLevel: level }) {
     const partitions = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
-        ...{ topic: name, topicId: '', partition: partitionIndex, currentLeaderEpoch },
+        ...{ topic: name, topicId: '', partition: partitionIndex },
+        currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
         timestampMs: queryOf(timestamp),
       })),
     );
@@ -32,15 +35,17 @@ export const listOffsetsHandler = serve(listOffsets, {
       partitions,
       isolationLevel: isolationLevel(level),
     });
+    const found = results.map((result, at) =>
+      isTiered(timestamps[at]!) ? { ...result, offset: -1, leaderEpoch: -1 } : result,
+    );
     return {
       topics: byTopic(
-        results.map((result, at) =>
-          isTiered(timestamps[at]!) ? { ...result, offset: -1, leaderEpoch: -1 } : result,
-        ),
+        // As in Kafka, a partition that is named twice gets one error.
+        lastOfEach(found, ({ topic = '', partition = 0 }) => partitionKey({ topic, partition })),
         ({ topic = '' }) => topic,
-        ({ partition = 0, error, offset = -1, timestampMs = -1, leaderEpoch = -1 }) => ({
+        ({ partition = 0, offset = -1, timestampMs = -1, leaderEpoch = -1, ...result }) => ({
           partitionIndex: partition,
-          errorCode: errorCode(error),
+          errorCode: errorCode(partitionError({ ...result, partition })),
           ...{ offset, timestamp: timestampMs, leaderEpoch },
         }),
       ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),

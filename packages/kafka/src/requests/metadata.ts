@@ -17,7 +17,11 @@ const topicAnswer = ({
   error,
   partitions = [],
 }: TopicMetadata) => ({
-  ...{ errorCode: errorCode(error), name, topicId, isInternal: internal },
+  errorCode: errorCode(error),
+  // A topic that was requested by its ID and not found has no name.
+  name: name === '' && topicId !== '' ? null : name,
+  topicId,
+  isInternal: internal,
   partitions: partitions.map(({ partition = 0, leaderId = -1, leaderEpoch = -1, ...rest }) => ({
     errorCode: leaderId === -1 ? LEADER_NOT_AVAILABLE : 0,
     ...{ partitionIndex: partition, leaderId, leaderEpoch },

@@ -3,20 +3,35 @@
 import { requests } from '@tidemark/api';
 import { offsetForLeaderEpoch } from '../messages/offset-for-leader-epoch.ts';
 import { byTopic, errorCode, serve } from '../server/handler.ts';
+import { partitionError } from './partition-error.ts';
+import { distinct, partitionKey } from './repeats.ts';
 
 export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, {
   async handle({ run }, { topics }) {
-    const partitions = topics.flatMap(({ topic, partitions: wanted }) =>
-      wanted.map((each) => ({ topic, topicId: '', ...each })),
+    const wanted = distinct(
+      topics.flatMap(({ topic, partitions }) => partitions.map((each) => ({ topic, topicId: '', ...each }))),
+      (each) => `${partitionKey(each)} ${each.currentLeaderEpoch} ${each.leaderEpoch}`,
     );
-    const { results = [] } = await run(requests.offsetForLeaderEpoch, { partitions });
+    const { results = [] } = await run(requests.offsetForLeaderEpoch, {
+      partitions: wanted.items.map((each) => ({
+        ...each,
+        currentLeaderEpoch: Math.max(-1, each.currentLeaderEpoch),
+        // An undefined epoch has no end offset, but the partition and its leader are checked.
+        leaderEpoch: Math.max(0, each.leaderEpoch),
+      })),
+    });
+    const found = results.map((result, at) =>
+      wanted.items[at]!.leaderEpoch < 0 ? { ...result, leaderEpoch: -1, endOffset: -1 } : result,
+    );
     return {
       topics: byTopic(
-        results,
+        wanted.repeat(found),
         ({ topic = '' }) => topic,
-        ({ partition = 0, error, leaderEpoch = -1, endOffset = -1 }) => ({
-          ...{ partition, leaderEpoch, endOffset },
-          errorCode: errorCode(error),
+        (result) => ({
+          partition: result.partition ?? 0,
+          errorCode: errorCode(partitionError(result)),
+          leaderEpoch: result.leaderEpoch ?? -1,
+          endOffset: result.endOffset ?? -1,
         }),
       ),
     };

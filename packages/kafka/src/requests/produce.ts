@@ -1,11 +1,19 @@
 // Produce. The connection passes these requests to the same stream as gRPC producers.
 
 import type { BrokerContext } from '@tidemark/api';
-import type { ProduceAnswer, ProduceRequestOutput, ProduceResponseAnswer } from '@tidemark/messages';
+import { errorTable } from '@tidemark/core';
+import type {
+  ProduceAnswer,
+  ProducePartitionOutput,
+  ProduceRequestOutput,
+  ProduceResponseAnswer,
+} from '@tidemark/messages';
 import { produce } from '../messages/produce.ts';
 import { byTopic, errorCodeWithout, serve } from '../server/handler.ts';
 import type { RequestOf, ResponseOf } from '../wire/api.ts';
 import { leaderEndpoints } from './leaders.ts';
+import { partitionError } from './partition-error.ts';
+import { partitionKey } from './repeats.ts';
 
 const ACKS = new Map([
   [0, 'ACKS_NONE'],
@@ -16,18 +24,29 @@ const ACKS = new Map([
 /** From this version on, the broker adds the partitions to the transaction (KIP-890). */
 const ADDS_PARTITIONS = 12;
 
+/** If a request names a partition twice, Kafka drops all but the last batch without an error. Here all of them are appended, in order. */
+function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitionOutput[] {
+  const partitions = topicData.flatMap(({ name, topicId, partitionData }) =>
+    partitionData.map(({ index, records }) => ({
+      topic: name,
+      topicId,
+      partition: index,
+      batches: records ?? new Uint8Array(0),
+      records: [],
+    })),
+  );
+  if (partitions.length === 1) return partitions;
+  return byTopic(partitions, partitionKey, ({ batches }) => batches).map(({ first, partitions: parts }) =>
+    parts.length === 1 ? first : { ...first, batches: Buffer.concat(parts) },
+  );
+}
+
 export function produceRequest(request: RequestOf<typeof produce>, version: number): ProduceRequestOutput {
   return {
     // An unknown number is rejected with INVALID_REQUIRED_ACKS.
     acks: (ACKS.get(request.acks) ?? String(request.acks)) as ProduceRequestOutput['acks'],
     timeoutMs: Math.max(0, request.timeoutMs),
-    partitions: request.topicData.flatMap(({ name, topicId, partitionData }) =>
-      partitionData.map(({ index, records }) => ({
-        ...{ topic: name, topicId, partition: index },
-        batches: records ?? new Uint8Array(0),
-        records: [],
-      })),
-    ),
+    partitions: partitionsOf(request),
     transactionalId: request.transactionalId ?? '',
     partitionsAdded: version < ADDS_PARTITIONS,
   };
@@ -37,10 +56,24 @@ export function produceRequest(request: RequestOf<typeof produce>, version: numb
  * The disk is too slow, or the log is being truncated. Many producers, such as librdkafka, would give up the records. All of them know that
  * NOT_ENOUGH_REPLICAS means that nothing was written, and try again.
  */
-const partitionError = errorCodeWithout(
+const codeOf = errorCodeWithout(
   ['REPLICA_NOT_AVAILABLE', 'THROTTLING_QUOTA_EXCEEDED'],
   'NOT_ENOUGH_REPLICAS',
 );
+
+/** Errors that clients know only from a version on, and what Kafka returns to older ones. */
+const NEWER_ERRORS = [
+  { since: 4, error: errorTable.KAFKA_STORAGE_ERROR, instead: errorTable.NOT_LEADER_OR_FOLLOWER },
+  { since: 11, error: errorTable.TRANSACTION_ABORTABLE, instead: errorTable.INVALID_TXN_STATE },
+];
+
+function errorCodeOf(result: ProduceAnswer, version: number): number {
+  if (result.error === undefined) return 0;
+  const code = codeOf(partitionError(result, version >= 13));
+  return (
+    NEWER_ERRORS.find(({ since, error }) => version < since && error.code === code)?.instead.code ?? code
+  );
+}
 
 /** By ID from version 13 on, before by name. */
 const topicOf = ({ topic, topicId }: ProduceAnswer, version: number): string =>
@@ -56,11 +89,11 @@ export function produceResponse(
     (result) => topicOf(result, version),
     (result) => ({
       index: result.partition,
-      errorCode: partitionError(result.error),
+      errorCode: errorCodeOf(result, version),
       baseOffset: result.baseOffset,
       logAppendTimeMs: result.logAppendTimeMs,
       logStartOffset: result.logStartOffset,
-      recordErrors: [],
+      recordErrors: result.invalidRecords?.map((batchIndex) => ({ batchIndex })) ?? [],
       errorMessage: result.error?.message ?? null,
       ...(result.currentLeader === undefined ? {} : { currentLeader: result.currentLeader }),
     }),

@@ -1,10 +1,11 @@
 // A fetch session of a client (KIP-227): the partitions that it reads, and what it knows about them. Requests contain only the partitions that
 // the client adds, changes or forgets, and responses only those with news.
 
-import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
+import type { FetchPartitionOutput } from '@tidemark/messages';
+import type { FetchedPartition, FetchResult } from '../requests/diverging-epochs.ts';
 
 /** What the client wants to read from a partition, and the offsets that it received last. */
-interface SessionPartition extends FetchPartitionOutput {
+interface SessionPartition extends FetchedPartition {
   highWatermark: number;
   logStartOffset: number;
 }
@@ -41,7 +42,7 @@ export class FetchSession {
     return [...this.#partitions.values()];
   }
 
-  update(changed: readonly FetchPartitionOutput[], forgotten: readonly PartitionReference[]): void {
+  update(changed: readonly FetchedPartition[], forgotten: readonly PartitionReference[]): void {
     for (const wanted of changed) {
       const key = keyOf(wanted);
       const known = this.#partitions.get(key);
@@ -55,7 +56,7 @@ export class FetchSession {
    * Moves the partitions that have returned records to the end, because the client cannot reorder those of a session. There is one result for
    * each partition, in the same order.
    */
-  rotate(partitions: readonly SessionPartition[], results: readonly FetchAnswer[]): void {
+  rotate(partitions: readonly SessionPartition[], results: readonly FetchResult[]): void {
     for (const [at, partition] of partitions.entries()) {
       if (results[at]!.sizeBytes === 0) continue;
       const key = keyOf(partition);
@@ -65,12 +66,13 @@ export class FetchSession {
 }
 
 /** Without a spread, which would double the memory. */
-const newPartition = (wanted: FetchPartitionOutput): SessionPartition => ({
+const newPartition = (wanted: FetchedPartition): SessionPartition => ({
   topic: wanted.topic,
   topicId: wanted.topicId,
   partition: wanted.partition,
   currentLeaderEpoch: wanted.currentLeaderEpoch ?? -1,
   fetchOffset: wanted.fetchOffset,
+  lastFetchedEpoch: wanted.lastFetchedEpoch ?? -1,
   partitionMaxBytes: wanted.partitionMaxBytes,
   positionId: wanted.positionId,
   highWatermark: -1,
@@ -83,8 +85,8 @@ const newPartition = (wanted: FetchPartitionOutput): SessionPartition => ({
  */
 export function newsOf(
   partitions: readonly SessionPartition[],
-  results: readonly FetchAnswer[],
-): readonly FetchAnswer[] {
+  results: readonly FetchResult[],
+): readonly FetchResult[] {
   return results.filter((result, at) => {
     const known = partitions[at]!;
     const { highWatermark, logStartOffset, error, sizeBytes } = result;
@@ -92,6 +94,6 @@ export function newsOf(
     // After an error, the next result is news even if the offsets are the same.
     known.highWatermark = error === undefined ? highWatermark : -1;
     known.logStartOffset = logStartOffset;
-    return isMoved || error !== undefined || sizeBytes > 0;
+    return isMoved || error !== undefined || sizeBytes > 0 || result.divergingEpoch !== undefined;
   });
 }

@@ -7,6 +7,7 @@ import type { DescribeLogDirsRequestOutput, DescribeLogDirsResponse } from '@tid
 import { alterReplicaLogDirs } from '../../messages/alter-replica-log-dirs.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
+import { lastOfEach, partitionKey } from '../repeats.ts';
 
 const logDirs: RequestDefinition<BrokerContext, DescribeLogDirsRequestOutput, DescribeLogDirsResponse> = {
   ...requests.describeLogDirs,
@@ -14,23 +15,35 @@ const logDirs: RequestDefinition<BrokerContext, DescribeLogDirsRequestOutput, De
   allow: { kind: 'cluster', operation: 'alter' },
 };
 
-/** `codeOf` returns the error code for all replicas that should be in a directory. */
-const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: (path: string) => number) =>
+type CodeOf = (path: string, topic: string, partition: number) => number;
+
+/** `codeOf` returns the error code for a replica that should be in a directory. */
+const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: CodeOf) =>
   byTopic(
-    dirs.flatMap(({ path, topics }) =>
-      topics.flatMap(({ name, partitions }) =>
-        partitions.map((partitionIndex) => ({ name, partitionIndex, errorCode: codeOf(path) })),
+    lastOfEach(
+      dirs.flatMap(({ path, topics }) =>
+        topics.flatMap(({ name, partitions }) =>
+          partitions.map((partition) => ({ path, topic: name, partition })),
+        ),
       ),
+      partitionKey,
     ),
-    ({ name }) => name,
-    ({ name: _, ...result }) => result,
+    ({ topic }) => topic,
+    ({ path, topic, partition }) => ({
+      partitionIndex: partition,
+      errorCode: codeOf(path, topic, partition),
+    }),
   ).map(({ topic, partitions }) => ({ topicName: topic, partitions }));
 
 export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, {
-  async handle({ run }, request) {
+  async handle({ run, context }, request) {
     const { logDirs: own = [] } = await run(logDirs, {});
-    const isOwn = (path: string): boolean => own.some((each) => each.path === path);
-    return { results: resultsOf(request, (path) => (isOwn(path) ? 0 : errorTable.LOG_DIR_NOT_FOUND.code)) };
+    const codeOf: CodeOf = (path, topic, partition) => {
+      if (!own.some((each) => each.path === path)) return errorTable.LOG_DIR_NOT_FOUND.code;
+      const exists = context.metadata.image.topicByName(topic)?.partitions[partition] !== undefined;
+      return exists ? 0 : errorTable.UNKNOWN_TOPIC_OR_PARTITION.code;
+    };
+    return { results: resultsOf(request, codeOf) };
   },
   refuse: (request, error) => ({ results: resultsOf(request, () => errorCode(error)) }),
 });

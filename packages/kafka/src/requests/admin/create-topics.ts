@@ -8,6 +8,7 @@ import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
 import { configEntry, configResource, TOPIC } from './config-resources.ts';
 import { mutationError } from './mutation-error.ts';
+import { checkItems } from './checked-items.ts';
 
 type NewTopic = RequestOf<typeof createTopics>['topics'][number];
 
@@ -35,19 +36,18 @@ async function configsIn({ run }: KafkaCall, results: readonly CreateTopicResult
 
 export const createTopicsHandler = serve(createTopics, {
   async handle(call, { topics, timeoutMs, validateOnly }) {
-    const { results = [] } = await call.run(requests.createTopics, {
-      ...{ timeoutMs, validateOnly },
-      topics: topics.map((topic) => ({
-        name: topic.name,
-        partitionCount: countOf(topic.numPartitions),
-        replicationFactor: countOf(topic.replicationFactor),
-        assignments: topic.assignments.map(({ partitionIndex, brokerIds }) => ({
-          partition: partitionIndex,
-          brokerIds: [...brokerIds],
-        })),
-        configs: configsOf(topic),
+    const checked = checkItems(topics, (topic) => ({
+      name: topic.name,
+      partitionCount: countOf(topic.numPartitions),
+      replicationFactor: countOf(topic.replicationFactor),
+      assignments: topic.assignments.map(({ partitionIndex, brokerIds }) => ({
+        partition: partitionIndex,
+        brokerIds: [...brokerIds],
       })),
-    });
+      configs: configsOf(topic),
+    }));
+    const created = await call.run(requests.createTopics, { timeoutMs, validateOnly, topics: checked.valid });
+    const results = checked.complete(created.results ?? [], ({ name }, error) => ({ name, error }));
     const described = call.version < 5 || validateOnly ? undefined : await configsIn(call, results);
     return {
       topics: results.map(({ name = '', topicId = '', error, partitionCount, replicationFactor }) => {

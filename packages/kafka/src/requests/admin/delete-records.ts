@@ -1,20 +1,30 @@
 // DeleteRecords.
 
 import { requests } from '@tidemark/api';
+import { errorTable } from '@tidemark/core';
 import { deleteRecords } from '../../messages/delete-records.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
+import { partitionError } from '../partition-error.ts';
+import { lastOfEach, partitionKey } from '../repeats.ts';
 
 export const deleteRecordsHandler = serve(deleteRecords, {
   async handle({ run }, { topics, timeoutMs }) {
-    const partitions = topics.flatMap(({ name, partitions: wanted }) =>
+    const named = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, offset }) => ({
         ...{ topic: name, topicId: '', partition: partitionIndex, beforeOffset: offset },
       })),
     );
+    const partitions = lastOfEach(named, partitionKey);
     const { results = [] } = await run(requests.deleteRecords, { partitions, timeoutMs });
+    const outcomes = results.map((result, at) => {
+      const error = partitionError(result);
+      const isBelowStart =
+        error?.code === errorTable.INVALID_REQUEST.code && partitions[at]!.beforeOffset < -1;
+      return { ...result, error: isBelowStart ? errorTable.OFFSET_OUT_OF_RANGE : error };
+    });
     return {
       topics: byTopic(
-        results,
+        outcomes,
         ({ topic = '' }) => topic,
         ({ partition = 0, error, logStartOffset = -1 }) => ({
           ...{ partitionIndex: partition, lowWatermark: logStartOffset, errorCode: errorCode(error) },

@@ -13,6 +13,7 @@ type Filter = RequestOf<typeof describeClientQuotas>['components'][number];
 
 const EXACT = 0;
 const DEFAULT = 1;
+const ANY = 2;
 
 /** Throws if no quota could match the filter. */
 function checkFilter(components: readonly Filter[]): void {
@@ -29,6 +30,13 @@ function checkFilter(components: readonly Filter[]): void {
         ? 'Invalid entity filter component combination: ip cannot be combined with user or client-id'
         : undefined;
   if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', problem);
+  for (const { entityType, matchType, match } of components) {
+    if (match === null ? matchType === DEFAULT || matchType === ANY : matchType === EXACT) continue;
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `the filter for ${entityType} has match type ${matchType}: use 0 with a name, or 1 (default) or 2 (any) without one`,
+    );
+  }
 }
 
 function fits({ entityType, matchType, match }: Filter, entity: QuotaEntity): boolean {

@@ -10,15 +10,22 @@ import {
   resourceResult,
   unsupported,
 } from './config-resources.ts';
+import { distinct, lastOfEach } from '../repeats.ts';
+
+const keyOf = (resource: { resourceType: number; resourceName: string }): string =>
+  `${resource.resourceType} ${resource.resourceName}`;
 
 export const describeConfigsHandler = serve(describeConfigs, {
   async handle({ run }, { resources, includeSynonyms, includeDocumentation }) {
+    const wanted = lastOfEach(resources, keyOf);
     const { results = [] } = await run(requests.describeConfigs, {
-      ...{ resources: resources.map(configResource), keys: [], allowStale: false, includeSynonyms },
+      ...{ resources: wanted.map(configResource), keys: [], allowStale: false, includeSynonyms },
     });
+    const described = new Map(wanted.map((resource, at) => [keyOf(resource), results[at]!]));
+    const mentions = distinct(resources, (each) => JSON.stringify([keyOf(each), each.configurationKeys]));
     return {
-      results: results.map(({ error, entries = [] }, at) => {
-        const resource = resources[at]!;
+      results: mentions.repeat(mentions.items).map((resource) => {
+        const { error, entries = [] } = described.get(keyOf(resource))!;
         const keys = new Set(resource.configurationKeys);
         // Tools describe client metrics. There are none, which is no error.
         const isEmpty = unsupported(resource, error) !== undefined && resource.resourceType !== BROKER_LOGGER;

@@ -5,6 +5,7 @@ import { electLeaders } from '../../messages/elect-leaders.ts';
 import { errorCode, serve } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
 import { partitionErrors } from './partition-errors.ts';
+import { distinct, partitionKey } from '../repeats.ts';
 
 const TYPES = ['ELECTION_TYPE_PREFERRED', 'ELECTION_TYPE_UNCLEAN'] as const;
 
@@ -21,7 +22,8 @@ const resultsOf = (results: Parameters<typeof partitionErrors>[0]) =>
 
 export const electLeadersHandler = serve(electLeaders, {
   async handle({ run }, request) {
-    const partitions = partitionsOf(request);
+    const wanted = distinct(partitionsOf(request), partitionKey);
+    const partitions = wanted.items;
     // Without partitions, `api` elects the leaders of all.
     if (request.topicPartitions !== null && partitions.length === 0) {
       return { errorCode: 0, replicaElectionResults: [] };
@@ -31,7 +33,10 @@ export const electLeadersHandler = serve(electLeaders, {
       ...{ partitions, timeoutMs: request.timeoutMs },
     });
     const failed = error == null ? results : partitions.map((each) => ({ ...each, error }));
-    return { errorCode: errorCode(error), replicaElectionResults: resultsOf(failed) };
+    return {
+      errorCode: errorCode(error),
+      replicaElectionResults: resultsOf(partitions.length === 0 ? failed : wanted.repeat(failed)),
+    };
   },
   // Version 0 has errors only for partitions.
   refuse: (request, error) => ({

@@ -7,6 +7,7 @@ import { incrementalAlterConfigs } from '../../messages/incremental-alter-config
 import { serve } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
 import { configResource, resourceResult } from './config-resources.ts';
+import { checkItems } from './checked-items.ts';
 
 type Change = RequestOf<typeof incrementalAlterConfigs>['resources'][number]['configs'][number];
 
@@ -31,12 +32,13 @@ function changeOf({ name, configOperation, value }: Change): ConfigChangeOutput 
 
 export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, {
   async handle({ run }, { resources, validateOnly }) {
-    const { results = [] } = await run(requests.alterConfigs, {
-      validateOnly,
-      resources: resources.map(({ configs, ...resource }) => ({
-        ...{ resource: configResource(resource), replace: false, changes: configs.map(changeOf) },
-      })),
-    });
+    const checked = checkItems(resources, ({ configs, ...resource }) => ({
+      resource: configResource(resource),
+      replace: false,
+      changes: configs.map(changeOf),
+    }));
+    const altered = await run(requests.alterConfigs, { validateOnly, resources: checked.valid });
+    const results = checked.complete(altered.results ?? [], (_, error) => ({ error }));
     return {
       responses: resources.map((resource, at) => resourceResult(resource, results[at]?.error)),
     };

@@ -10,6 +10,7 @@ import {
 import { consumerGroupDescribe } from '../../messages/consumer-group-describe.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { distinct } from '../repeats.ts';
 
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
@@ -59,7 +60,7 @@ export const ofType =
   (wanted: 'classic' | 'consumer' | 'share') =>
   (group: GroupDescription): GroupDescription => {
     const { groupId = '', error, type } = group;
-    if (groupId === '' && wanted !== 'classic') {
+    if (groupId === '' && wanted !== 'classic' && error?.name !== 'GROUP_AUTHORIZATION_FAILED') {
       return { groupId, error: errorDetail('INVALID_GROUP_ID', 'only classic groups can have an empty ID') };
     }
     if (error != null || type === wanted) return group;
@@ -71,15 +72,19 @@ export const ofType =
 
 export const consumerGroupDescribeHandler = serve(consumerGroupDescribe, {
   async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
-    const { groups = [] } = await run(requests.describeGroups, { groupIds: [...groupIds] });
+    const wanted = distinct(groupIds, String);
+    const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     return {
-      groups: groups.map(ofType('consumer')).map((group) => ({
-        ...groupAnswer(group),
-        authorizedOperations:
-          includeAuthorizedOperations && group.error == null
-            ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-            : NOT_ASKED,
-      })),
+      groups: wanted
+        .repeat(groups)
+        .map(ofType('consumer'))
+        .map((group) => ({
+          ...groupAnswer(group),
+          authorizedOperations:
+            includeAuthorizedOperations && group.error == null
+              ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
+              : NOT_ASKED,
+        })),
     };
   },
   refuse: ({ groupIds }, error) => ({ groups: groupIds.map((groupId) => groupAnswer({ groupId, error })) }),

@@ -6,7 +6,7 @@ import { errorCode, serve } from '../../server/handler.ts';
 
 export const deleteGroupsHandler = serve(deleteGroups, {
   async handle({ run }, { groupsNames }) {
-    const { results = [] } = await run(requests.deleteGroups, { groupIds: [...groupsNames] });
+    const { results = [] } = await run(requests.deleteGroups, { groupIds: [...new Set(groupsNames)] });
     return {
       results: results.map(({ groupId = '', error }) => ({ groupId, errorCode: errorCode(error) })),
     };

@@ -7,6 +7,7 @@ import { describeGroups } from '../../messages/describe-groups.ts';
 import { errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { ofType } from './consumer-group-describe.ts';
+import { distinct } from '../repeats.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -35,15 +36,18 @@ function descriptionAnswer({ groupId = '', error, ...group }: GroupDescription, 
 
 export const describeGroupsHandler = serve(describeGroups, {
   async handle({ run, version, context, caller }, request) {
-    const { groups = [] } = await run(requests.describeGroups, { groupIds: [...request.groups] });
-    const operationsOn = ({ groupId = '', error }: GroupDescription): number =>
-      request.includeAuthorizedOperations && error == null
-        ? authorizedOperations(context, caller, 'group', groupId)
-        : NOT_ASKED;
+    const wanted = distinct(request.groups, String);
+    const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
+    const described = wanted
+      .repeat(groups)
+      .map((group) => descriptionAnswer(ofType('classic')(group), version));
     return {
-      groups: groups.map(ofType('classic')).map((group) => ({
-        ...descriptionAnswer(group, version),
-        authorizedOperations: operationsOn(group),
+      groups: described.map((group) => ({
+        ...group,
+        authorizedOperations:
+          request.includeAuthorizedOperations && group.errorCode === 0
+            ? authorizedOperations(context, caller, 'group', group.groupId)
+            : NOT_ASKED,
       })),
     };
   },

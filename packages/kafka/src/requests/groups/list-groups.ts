@@ -4,9 +4,9 @@ import { requests } from '@tidemark/api';
 import { listGroups } from '../../messages/list-groups.ts';
 import { errorCode, serve } from '../../server/handler.ts';
 
-/** Filters ignore case. Clients may send states and types of group protocols that this broker does not have. */
+/** Filters ignore case and surrounding spaces. Clients may send states and types of group protocols that this broker does not have. */
 const passes = (filter: readonly string[], value: string): boolean =>
-  filter.length === 0 || filter.some((wanted) => wanted.toLowerCase() === value.toLowerCase());
+  filter.length === 0 || filter.some((wanted) => wanted.trim().toLowerCase() === value.toLowerCase());
 
 export const listGroupsHandler = serve(listGroups, {
   async handle({ run }, { statesFilter, typesFilter }) {

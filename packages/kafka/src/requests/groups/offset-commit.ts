@@ -34,7 +34,7 @@ export const offsetCommitHandler = serve(offsetCommit, {
       offsets: topics.flatMap(({ name, topicId, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
           ...{ topic: name, topicId, partition: partitionIndex },
-          ...{ offset: committedOffset, leaderEpoch: committedLeaderEpoch },
+          ...{ offset: committedOffset, leaderEpoch: Math.max(-1, committedLeaderEpoch) },
           metadata: committedMetadata ?? '',
         })),
       ),

@@ -6,6 +6,7 @@ import type { CommittedOffset, FetchOffsetsResponse } from '@tidemark/messages';
 import { offsetFetch } from '../../messages/offset-fetch.ts';
 import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
+import { distinct, partitionKey } from '../repeats.ts';
 
 const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, TOPIC_AUTHORIZATION_FAILED } = errorTable;
 
@@ -47,16 +48,19 @@ async function fetchGroup(
   requireStable: boolean,
 ): Promise<FetchOffsetsResponse> {
   const { groupId, topics } = group;
-  const partitions = partitionsOf(topics ?? []);
+  const wanted = distinct(partitionsOf(topics ?? []), partitionKey);
   const response = await call.run(requests.fetchOffsets, {
     groupId,
-    partitions,
+    partitions: wanted.items,
     allPartitions: topics === null,
     requireStable,
     memberId: group.memberId ?? '',
     memberEpoch: group.memberEpoch ?? -1,
   });
-  if (response.error?.code !== TOPIC_AUTHORIZATION_FAILED.code || topics === null) return response;
+  if (topics === null) return response;
+  if (response.error?.code !== TOPIC_AUTHORIZATION_FAILED.code) {
+    return { ...response, offsets: wanted.repeat(response.offsets ?? []) };
+  }
   // In this protocol, each topic has its own error.
   if (topics.length === 1) return { offsets: refusedOffsets(group, response.error) };
   const offsets: CommittedOffset[] = [];

@@ -6,6 +6,7 @@ import { shareGroupDescribe } from '../../messages/share-group-describe.ts';
 import { errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { assignmentAnswer, ofType } from './consumer-group-describe.ts';
+import { distinct } from '../repeats.ts';
 
 function memberAnswer({ memberId = '', clientId = '', clientHost = '', consumer }: DescribedMember) {
   const { memberEpoch = 0, rackId, subscribedTopics = [], assigned } = consumer ?? {};
@@ -29,15 +30,19 @@ function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
 
 export const shareGroupDescribeHandler = serve(shareGroupDescribe, {
   async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
-    const { groups = [] } = await run(requests.describeGroups, { groupIds: [...groupIds] });
+    const wanted = distinct(groupIds, String);
+    const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     return {
-      groups: groups.map(ofType('share')).map((group) => ({
-        ...groupAnswer(group),
-        authorizedOperations:
-          includeAuthorizedOperations && group.error == null
-            ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-            : NOT_ASKED,
-      })),
+      groups: wanted
+        .repeat(groups)
+        .map(ofType('share'))
+        .map((group) => ({
+          ...groupAnswer(group),
+          authorizedOperations:
+            includeAuthorizedOperations && group.error == null
+              ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
+              : NOT_ASKED,
+        })),
     };
   },
   refuse: ({ groupIds }, error) => ({ groups: groupIds.map((groupId) => groupAnswer({ groupId, error })) }),

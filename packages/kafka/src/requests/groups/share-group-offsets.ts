@@ -7,6 +7,7 @@ import { deleteShareGroupOffsets } from '../../messages/delete-share-group-offse
 import { describeShareGroupOffsets } from '../../messages/describe-share-group-offsets.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
+import { lastOfEach, partitionKey } from '../repeats.ts';
 
 type DescribedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number];
 
@@ -54,7 +55,9 @@ export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets,
       groups: await Promise.all(
         groups.map(async (group) => {
           const { groupId } = group;
-          const { error, offsets = [] } = await run(requests.describeShareGroupOffsets, { groupId });
+          const { offsets = [], ...described } = await run(requests.describeShareGroupOffsets, { groupId });
+          // As with OffsetFetch, a group that does not exist has no offsets.
+          const error = described.error?.name === 'GROUP_ID_NOT_FOUND' ? null : described.error;
           const found = error == null ? wantedOffsets(group, offsets.map(withoutEmpty), topicIdOf) : [];
           return { groupId, topics: topicAnswers(found), ...status(error) };
         }),
@@ -68,13 +71,16 @@ export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets,
 
 export const alterShareGroupOffsetsHandler = serve(alterShareGroupOffsets, {
   async handle({ run, context }, { groupId, topics }) {
+    const named = topics.flatMap(({ topicName, partitions }) =>
+      partitions.map(({ partitionIndex, startOffset }) => ({
+        topic: topicName,
+        partition: partitionIndex,
+        startOffset,
+      })),
+    );
     const { error, results = [] } = await run(requests.alterShareGroupOffsets, {
       groupId,
-      partitions: topics.flatMap(({ topicName, partitions }) =>
-        partitions.map(({ partitionIndex, startOffset }) => ({
-          ...{ topic: topicName, partition: partitionIndex, startOffset },
-        })),
-      ),
+      partitions: lastOfEach(named, partitionKey),
     });
     const answers = byTopic(
       results,
@@ -95,7 +101,7 @@ export const deleteShareGroupOffsetsHandler = serve(deleteShareGroupOffsets, {
   async handle({ run, context }, { groupId, topics }) {
     const { error, results = [] } = await run(requests.deleteShareGroupOffsets, {
       groupId,
-      topics: topics.map(({ topicName }) => ({ topic: topicName })),
+      topics: [...new Set(topics.map(({ topicName }) => topicName))].map((topic) => ({ topic })),
     });
     return {
       ...status(error),

@@ -11,6 +11,7 @@ import type {
 } from '@tidemark/messages';
 import type { KafkaCall } from '../../server/handler.ts';
 import type { ShareMember } from '../../server/share-session-cache.ts';
+import { lastOfEach, partitionKey } from '../repeats.ts';
 
 /** Kafka's codes. A release counts as an attempt there. */
 const TYPES: readonly ShareAcknowledgeTypeOutput[] = [
@@ -33,24 +34,59 @@ interface Topic {
   }[];
 }
 
+const RENEW = TYPES.indexOf('SHARE_ACKNOWLEDGE_TYPE_RENEW');
+
+type Batch = Topic['partitions'][number]['acknowledgementBatches'][number];
+
+/** Batches are in order and do not overlap, and only a request with `isRenewAck` can renew locks (KIP-1222). */
+const areValid = (batches: readonly Batch[], isRenewAck: boolean): boolean =>
+  batches.every(
+    ({ firstOffset, acknowledgeTypes }, at) =>
+      firstOffset > (batches[at - 1]?.lastOffset ?? -1) &&
+      acknowledgeTypes.every((code) => TYPES[code] !== undefined && (isRenewAck || code !== RENEW)),
+  );
+
 /** The partitions with acknowledgements. */
-export const acknowledgedIn = (topics: readonly Topic[]): ShareAcknowledgePartitionOutput[] =>
-  topics.flatMap(({ topicId, partitions }) =>
-    partitions.flatMap(({ partitionIndex: partition, acknowledgementBatches }) => {
-      if (acknowledgementBatches.length === 0) return [];
-      const acknowledgements = acknowledgementBatches.map(
+export function acknowledgedIn({
+  topics,
+  isRenewAck,
+}: {
+  readonly topics: readonly Topic[];
+  readonly isRenewAck: boolean;
+}): ShareAcknowledgePartitionOutput[] {
+  const named = topics.flatMap(({ topicId, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, acknowledgementBatches: batches }) => {
+      if (batches.length === 0) return [];
+      const isValid = areValid(batches, isRenewAck);
+      const acknowledgements = batches.map(
         ({ firstOffset, lastOffset, acknowledgeTypes }): ShareAcknowledgementOutput => ({
+          firstOffset,
+          lastOffset,
           // Kafka's protocol does not tell which delivery is meant.
-          ...{ firstOffset, lastOffset, deliveryCount: 0, reason: '' },
+          deliveryCount: 0,
+          reason: '',
           // Without a type, the acknowledgement is malformed.
-          types: acknowledgeTypes.some((code) => TYPES[code] === undefined)
-            ? []
-            : acknowledgeTypes.map((code) => TYPES[code]!),
+          types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
         }),
       );
       return [{ topic: '', topicId, partition, acknowledgements }];
     }),
   );
+  return lastOfEach(named, partitionKey);
+}
+
+/** The member that has sent a request. Throws if the request has no IDs, or the client may not read the group. */
+export async function memberOf(
+  call: KafkaCall,
+  { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
+): Promise<ShareMember> {
+  if (groupId === null || memberId === null || memberId === '') {
+    throw new TidemarkError('INVALID_REQUEST', 'the request needs a group ID and a member ID');
+  }
+  const member = { groupId, memberId };
+  if (!call.context.authorizer.allows(call.caller, 'read', 'group', groupId)) await checkMember(call, member);
+  return member;
+}
 
 export async function acknowledge(
   { run }: Pick<KafkaCall, 'run'>,

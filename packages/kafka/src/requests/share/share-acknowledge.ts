@@ -4,26 +4,27 @@ import { errorTable } from '@tidemark/core';
 import { shareAcknowledge } from '../../messages/share-acknowledge.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { leaderEndpoints } from '../leaders.ts';
-import { acknowledge, acknowledgedIn, leaderOf } from './acknowledgements.ts';
+import { acknowledge, acknowledgedIn, leaderOf, memberOf } from './acknowledgements.ts';
+import { partitionError } from '../partition-error.ts';
 
 const NOTHING = { errorCode: 0, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
 
 export const shareAcknowledgeHandler = serve(shareAcknowledge, {
   async handle(call, request) {
     const { context, connection, caller, shareSessions } = call;
-    const member = { groupId: request.groupId ?? '', memberId: request.memberId ?? '' };
+    const member = await memberOf(call, request);
     const { principal } = caller;
     const session = { ...member, principal, epoch: request.shareSessionEpoch };
     const begun = shareSessions.acknowledge(connection, session);
     if (typeof begun === 'string') return { ...NOTHING, errorCode: errorTable[begun].code };
-    const results = await acknowledge(call, member, acknowledgedIn(request.topics));
+    const results = await acknowledge(call, member, acknowledgedIn(request));
     if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId);
     const topics = byTopic(
       results,
       ({ topicId }) => topicId,
       (result) => ({
         partitionIndex: result.partition,
-        errorCode: errorCode(result.error),
+        errorCode: errorCode(partitionError(result, true)),
         errorMessage: result.error?.message ?? null,
         currentLeader: leaderOf(result),
       }),

@@ -10,7 +10,15 @@ import type { BegunShareRequest, ShareMember } from '../../server/share-session-
 import type { RequestOf } from '../../wire/api.ts';
 import { leaderEndpoints } from '../leaders.ts';
 import { inBatches } from './acquired-batches.ts';
-import { acknowledge, acknowledgedIn, checkMember, leaderOf, resultsIn } from './acknowledgements.ts';
+import {
+  acknowledge,
+  acknowledgedIn,
+  checkMember,
+  leaderOf,
+  memberOf,
+  resultsIn,
+} from './acknowledgements.ts';
+import { partitionError } from '../partition-error.ts';
 
 /** `share.acquire.mode=record_limit` */
 const RECORD_LIMIT = 1;
@@ -42,10 +50,17 @@ type Request = RequestOf<typeof shareFetch>;
 export const shareFetchHandler = serve(shareFetch, {
   async handle(call, request) {
     const { context, connection, caller, shareSessions } = call;
-    const member = { groupId: request.groupId ?? '', memberId: request.memberId ?? '' };
-    const acknowledgements = acknowledgedIn(request.topics);
+    const member = await memberOf(call, request);
+    const acknowledgements = acknowledgedIn(request);
     if (request.shareSessionEpoch === 0 && acknowledgements.length > 0) {
       return refusal('INVALID_REQUEST', 'the first request of a share session has acknowledgements');
+    }
+    const { isRenewAck, maxWaitMs, minBytes, maxBytes, maxRecords } = request;
+    if (isRenewAck && [maxWaitMs, minBytes, maxBytes, maxRecords].some((limit) => limit !== 0)) {
+      return refusal(
+        'INVALID_REQUEST',
+        'a request that renews locks cannot fetch: set MaxWaitMs, MinBytes, MaxBytes and MaxRecords to 0',
+      );
     }
     if (request.shareSessionEpoch === 0) await checkMember(call, member);
     const begun = shareSessions.fetch(connection, {
@@ -131,9 +146,9 @@ function resultsOf(
 
 const partitionAnswer = (result: Result, batchSize: number) => ({
   partitionIndex: result.partition,
-  errorCode: fetchError(result.error),
+  errorCode: fetchError(partitionError(result, true)),
   errorMessage: result.error?.message ?? null,
-  acknowledgeErrorCode: errorCode(result.acknowledgeError),
+  acknowledgeErrorCode: errorCode(partitionError({ ...result, error: result.acknowledgeError }, true)),
   acknowledgeErrorMessage: result.acknowledgeError?.message ?? null,
   currentLeader: leaderOf(result),
   records: result.parts,

@@ -1,7 +1,13 @@
 // AddPartitionsToTxn. Clients use versions up to 3. Versions 4 and later name several transactions; in Kafka, only brokers send them.
 
 import { requests, type BrokerContext, type RequestDefinition } from '@tidemark/api';
-import type { Failure, PartitionIndex, ProducerEpoch, ProducerId } from '@tidemark/core';
+import {
+  errorTable,
+  type Failure,
+  type PartitionIndex,
+  type ProducerEpoch,
+  type ProducerId,
+} from '@tidemark/core';
 import { failureDetail, type WireError } from '@tidemark/messages';
 import type { TransactionalId } from '@tidemark/transaction';
 import { addPartitionsToTxn } from '../../messages/add-partitions-to-txn.ts';
@@ -43,10 +49,21 @@ const addAsBroker: RequestDefinition<BrokerContext, Pick<Request, 'transactions'
   }),
 };
 
-async function resultsOf({ transactions }: BrokerContext, request: Transaction): Promise<Results> {
+async function resultsOf({ transactions, metadata }: BrokerContext, request: Transaction): Promise<Results> {
   const partitions = partitionsOf(request.topics).map(({ topic, partition }) => ({
     ...{ topic, partition: partition as PartitionIndex },
   }));
+  // The coordinator could never write the marker for a partition that does not exist.
+  const exist = partitions.map(
+    ({ topic, partition }) => metadata.image.topicByName(topic)?.partitions[partition] !== undefined,
+  );
+  if (exist.includes(false)) {
+    return {
+      results: exist.map((exists) => ({
+        error: exists ? errorTable.OPERATION_NOT_ATTEMPTED : errorTable.UNKNOWN_TOPIC_OR_PARTITION,
+      })),
+    };
+  }
   const producer = {
     transactionalId: request.transactionalId as TransactionalId,
     producerId: request.producerId as ProducerId,

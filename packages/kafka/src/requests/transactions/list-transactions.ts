@@ -11,6 +11,8 @@ import { errorCode, serve } from '../../server/handler.ts';
 export const kafkaState = (state: string): string => (state === 'Prepared' ? 'Ongoing' : state);
 
 const isState = (name: string): boolean => (transactionStates as readonly string[]).includes(name);
+/** A state of Kafka that no listed transaction has. */
+const DEAD = 'Dead';
 
 export const listTransactionsHandler = serve(listTransactions, {
   async handle({ run }, { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }) {
@@ -19,9 +21,9 @@ export const listTransactionsHandler = serve(listTransactions, {
       return { errorCode: code, unknownStateFilters: [], transactionStates: [] };
     }
     const states = stateFilters.filter(isState);
-    const unknownStateFilters = stateFilters.filter((state) => !isState(state));
+    const unknownStateFilters = stateFilters.filter((state) => !isState(state) && state !== DEAD);
     // An empty list would select all states.
-    if (states.length === 0 && unknownStateFilters.length > 0) {
+    if (states.length === 0 && stateFilters.length > 0) {
       return { errorCode: 0, unknownStateFilters, transactionStates: [] };
     }
     const { error, transactions = [] } = await run(requests.listTransactions, {

@@ -16,10 +16,10 @@ type Failed = Partial<WireError> | null;
 const withoutEpoch = (error: Failed = null): Failed =>
   error?.code === STALE_MEMBER_EPOCH ? errorDetail('ILLEGAL_GENERATION', error.message ?? '') : error;
 
-/** Clients of versions before 5 do not expect TRANSACTION_ABORTABLE. */
+/** Clients of versions before 4 do not expect TRANSACTION_ABORTABLE. */
 function errorIn({ error = null }: TxnOffsetCommitResponse, version: number): Failed {
   const isAbortable = error?.code === errorTable.TRANSACTION_ABORTABLE.code;
-  return isAbortable && version < 5
+  return isAbortable && version < 4
     ? errorDetail('INVALID_TXN_STATE', error.message ?? '')
     : withoutEpoch(error);
 }

@@ -75,13 +75,15 @@ function aborted(
 }
 
 async function abortOne(
-  { hangingTransactions }: BrokerContext,
+  { hangingTransactions, metadata }: BrokerContext,
   { producerId, producerEpoch, coordinatorEpoch, transactionResult }: Marker,
   { topic, partition }: { readonly topic: string; readonly partition: number },
 ): Promise<Failure | undefined> {
   if (transactionResult)
     return failure('INVALID_REQUEST', 'only the coordinator of a transaction can commit it');
-  if (!isTopicName(topic)) return failure('UNKNOWN_TOPIC_OR_PARTITION');
+  if (!isTopicName(topic) || metadata.image.topicByName(topic)?.partitions[partition] === undefined) {
+    return failure('UNKNOWN_TOPIC_OR_PARTITION');
+  }
   const producer = { producerId: producerId as ProducerId, producerEpoch: producerEpoch as ProducerEpoch };
   const place = { topic, partition: partition as PartitionIndex };
   return hangingTransactions.abort({ ...producer, ...place, coordinatorEpoch }, TIMEOUT_MS);

@@ -1,0 +1,67 @@
+// `lastFetchedEpoch` of Fetch (KIP-595): the client names the leader epoch of the last record that it has read. If the log does not contain what
+// the client has read, the response has no records but tells where the two diverge.
+
+import { requests } from '@tidemark/api';
+import { errorTable } from '@tidemark/core';
+import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
+import type { KafkaCall } from '../server/handler.ts';
+
+export interface FetchedPartition extends FetchPartitionOutput {
+  /** -1 or missing: not checked. */
+  readonly lastFetchedEpoch?: number;
+}
+
+export interface FetchResult extends FetchAnswer {
+  readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number };
+}
+
+/** A fetch from here fails at once with OFFSET_OUT_OF_RANGE, after all other checks, and reports the offsets of the partition. */
+export const OUT_OF_RANGE = Number.MAX_SAFE_INTEGER;
+
+export interface CheckedFetch {
+  readonly partitions: readonly FetchPartitionOutput[];
+  /** Takes the results for `partitions`, in the same order. */
+  complete(results: readonly FetchAnswer[]): readonly FetchResult[];
+}
+
+export const namesEpoch = ({ lastFetchedEpoch = -1 }: FetchedPartition): boolean => lastFetchedEpoch >= 0;
+
+export async function checkEpochs(
+  { run }: Pick<KafkaCall, 'run'>,
+  requested: readonly FetchedPartition[],
+): Promise<CheckedFetch> {
+  const checked = requested.filter(namesEpoch);
+  const { results = [] } = await run(requests.offsetForLeaderEpoch, {
+    partitions: checked.map(({ topic, topicId, partition, currentLeaderEpoch = -1, lastFetchedEpoch }) => ({
+      topic,
+      topicId,
+      partition,
+      currentLeaderEpoch,
+      leaderEpoch: lastFetchedEpoch!,
+    })),
+  });
+  const mismatches = new Map(
+    checked.flatMap((wanted, at) => {
+      const { error, leaderEpoch: epoch = -1, endOffset = -1 } = results[at]!;
+      const isMatch = error == null && epoch >= wanted.lastFetchedEpoch! && endOffset >= wanted.fetchOffset;
+      return isMatch ? [] : [[wanted, { error, epoch, endOffset }] as const];
+    }),
+  );
+  return {
+    partitions: requested.map((each) =>
+      mismatches.has(each) ? { ...each, fetchOffset: OUT_OF_RANGE } : each,
+    ),
+    complete: (fetched) =>
+      fetched.map((result, at) => {
+        const wanted = requested[at]!;
+        const mismatch = mismatches.get(wanted);
+        const { error, ...offsets } = result;
+        if (mismatch === undefined || error?.code !== errorTable.OFFSET_OUT_OF_RANGE.code) return result;
+        // This broker has become the leader between the two requests. The client tries again.
+        if (mismatch.error != null) return { ...result, error: { ...error, ...mismatch.error } };
+        const { epoch, endOffset } = mismatch;
+        const isUnknown = endOffset < 0 || wanted.fetchOffset < result.logStartOffset;
+        return isUnknown ? result : { ...offsets, divergingEpoch: { epoch, endOffset } };
+      }),
+  };
+}
