@@ -47,10 +47,13 @@ export async function runServer(options: ServerOptions): Promise<number> {
   process.on('uncaughtException', dying);
   process.on('unhandledRejection', dying);
   const stopped = signalled();
-  let broker: RunningBroker;
+  let broker: RunningBroker | undefined;
+  const onFailure = (cause: unknown): void => {
+    if (broker === undefined) process.exit(exitCodeOf(cause));
+  };
   try {
     const { onListening = () => undefined } = options;
-    const starting = startBroker({ config, log, onListening });
+    const starting = startBroker({ config, log, onListening, onFailure });
     const first = await Promise.race([starting, stopped]);
     if (first === 'signal') {
       // The node may be waiting for other nodes indefinitely. It has not served any requests, and its files are in the same state as after
@@ -73,7 +76,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const cause = await Promise.race([stopped, broker.failed]);
   if (cause !== 'signal') {
     // Exit without flushing or closing anything: after a failed fsync or a bug, the state in memory cannot be trusted.
-    process.exit(cause instanceof DiskError || cause instanceof TidemarkError ? EXIT_REFUSED : EXIT_BUG);
+    process.exit(exitCodeOf(cause));
   }
   clearTimeout(optimizing);
   log.info('shutting down');
@@ -105,6 +108,10 @@ function optimizeSooner(): void {
 function settingsGiven(config: BrokerConfig): Readonly<Record<string, string>> {
   const given = config.entries().filter(({ source }) => source.kind !== 'default');
   return Object.fromEntries(given.map(({ name, value, source }) => [name, `${value} (${source.where})`]));
+}
+
+function exitCodeOf(cause: unknown): number {
+  return cause instanceof DiskError || cause instanceof TidemarkError ? EXIT_REFUSED : EXIT_BUG;
 }
 
 function refuse(line: string): number {

@@ -52,6 +52,8 @@ export interface BrokerOptions {
   readonly diskAt?: (folder: string) => Disk;
   /** Opens the metadata store in a folder. Default: LevelDB. */
   readonly storeAt?: (folder: string) => Promise<KeyValueStore>;
+  /** Called with the cause of a fatal failure, like `RunningBroker.failed`. If the node is still starting, its start may never end. */
+  readonly onFailure?: (cause: unknown) => void;
   /** Called when the ports are bound, before the node joins the quorum, with `host:port` by listener name. */
   readonly onListening?: (addresses: Readonly<Record<string, string>>) => void;
 }
@@ -99,6 +101,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     },
   });
   const failure = new FailureSignal(log);
+  if (options.onFailure !== undefined) void failure.raised.then(options.onFailure);
   try {
     options.onListening?.(listeners.addresses);
     const storage = new StorageMetrics();
