@@ -185,7 +185,14 @@ describe('completion', () => {
   it('suggests commands, subcommands and options with the typed prefix', async () => {
     expect(await words('co')).to.deep.equal(['consume', 'completion']);
     expect(await words('topic', '')).to.include.members(['create', 'list', 'describe', 'alter', 'delete']);
-    expect(await words('quorum', '')).to.deep.equal(['status', 'add-voter', 'remove-voter', 'transfer']);
+    expect(await words('quorum', '')).to.deep.equal([
+      'status',
+      'add-voter',
+      'remove-voter',
+      'transfer',
+      'recover',
+      'rejoin',
+    ]);
     expect(await words('group', '')).to.deep.equal([
       'list',
       'describe',

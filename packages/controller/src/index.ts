@@ -31,6 +31,7 @@ export {
 export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './fields.ts';
 export type { OfflineReplica } from './fields.ts';
 export type { PartitionImage } from './partition-image.ts';
+export { recoveredImage } from './recovered-image.ts';
 export * from './image-builder.ts';
 export { applyPartitionChange } from './records/partition.ts';
 export * from './image-changes.ts';

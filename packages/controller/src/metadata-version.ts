@@ -14,6 +14,8 @@ export const formatLevels = {
   kafkaConfigRanges: 2,
   /** Records with timestamps before 1970. Followers at level 1 reject their batches. */
   negativeTimestamps: 2,
+  /** The history of `tidemark quorum recover` in the metadata store, and the peer channel of a recovered quorum. */
+  quorumRecovery: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

@@ -8,7 +8,7 @@
 import { failure, invariant, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import { DiskWrites } from './disk-writes.ts';
 import { Elections } from './elections.ts';
-import type { Entry, EntryKind } from './entry.ts';
+import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import { Follower } from './follower.ts';
 import { LeaderSearch, NO_DIRECTORY } from './leader-search.ts';
 import { Leadership, type LeadershipContext, type ReplicaStatus, type SnapshotPiece } from './leadership.ts';
@@ -106,6 +106,10 @@ export class Raft {
     return this.#state.log.endOffset;
   }
 
+  get logEnd(): LogPosition {
+    return this.#state.log.end;
+  }
+
   /** Whether this replica leads and its commit offset is the cluster's. */
   get isServing(): boolean {
     return this.#leadership?.isServing === true;
@@ -155,6 +159,18 @@ export class Raft {
    */
   refused(peer: NodeId, nowMs: number): void {
     if (this.#state.leader?.nodeId === peer) this.#state.leaderGone(nowMs);
+  }
+
+  /**
+   * An operator has replaced the quorum by one whose log starts with a snapshot of `term`. Until this replica has that snapshot, its voters
+   * are those of the old quorum, so it must not lead or campaign. Does nothing if its log already ends in `term` or later.
+   */
+  abandonLogBefore(term: Term, nowMs: number): void {
+    const state = this.#state;
+    if (state.log.end.term >= term) return;
+    state.firstValidTerm = term;
+    state.isDirty = true;
+    this.#becomeFollower(Math.max(term, state.term) as Term, undefined, nowMs);
   }
 
   /** Appends `payload`, which covers `count` offsets. Fails with NOT_CONTROLLER or THROTTLING_QUOTA_EXCEEDED if nothing was proposed. */

@@ -29,6 +29,8 @@ export class ReplicaState {
   vote: ReplicaKey | undefined;
   /** When to start an election, or as an observer to look for the leader. */
   electionMs: number;
+  /** A log that ends in an earlier term belongs to a quorum that was replaced. See `Raft.abandonLogBefore`. */
+  firstValidTerm = 0 as Term;
   /** `takeReady` may return something. */
   isDirty = true;
   #term: Term;
@@ -86,6 +88,7 @@ export class ReplicaState {
    * it as leader if only its log contains the removal (Raft thesis, 4.2.2).
    */
   get isElectable(): boolean {
+    if (this.log.end.term < this.firstValidTerm) return false;
     if (this.isVoter) return true;
     const isPending = this.voters.endOffset > this.log.commitOffset;
     return isPending && findVoter(this.voters.previous ?? [], this.self) !== undefined;

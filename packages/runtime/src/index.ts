@@ -30,6 +30,7 @@ export { upgradeMetadata, type UpgradingNode } from './metadata-upgrade.ts';
 export type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
 export * from './peer-directory.ts';
 export { type ImageListener as MetadataImageListener } from './quorum/metadata-state.ts';
+export * from './quorum/recovery-plan.ts';
 export { findTopicIn } from './hosted-partitions.ts';
 export type { ReplicationSettings } from './replica/replication-settings.ts';
 export * from './coordinator/index.ts';

@@ -61,6 +61,8 @@ export interface MetadataNodeOptions {
   readonly observer?: RaftObserver | undefined;
   /** Called while the initial formation waits for these nodes. */
   readonly onWaiting: (missing: readonly NodeId[]) => void;
+  /** Called when this node has joined the quorum that an operator recovered at this wall-clock time, in ms. */
+  readonly onRecovered?: ((atMs: number) => void) | undefined;
   /** Called when this node becomes the active controller and when it stops being it. */
   readonly onActive?: ((isActive: boolean) => void) | undefined;
   /** Called on the active controller when it considers a broker dead because it refuses connections. */

@@ -36,7 +36,6 @@ import { serveSupportedLevel } from './metadata-upgrade.ts';
 import type { PeerDirectory } from './peer-directory.ts';
 import { defaultPeerRequestLimits, PeerRequests } from './peer-requests.ts';
 import { peerChannels, type PeerChannel, type PeerRouter } from './peer-router.ts';
-import type { Formation } from './quorum/formation.ts';
 import type { MetadataRoom } from './quorum/metadata-room.ts';
 import { MetadataState, type ImageListener } from './quorum/metadata-state.ts';
 import type { OpenedReplica } from './quorum/open-replica.ts';
@@ -53,7 +52,7 @@ export class MetadataNode {
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
   readonly #requests: PeerRequests;
-  readonly #formation: Formation;
+  readonly #parts: Pick<NodeParts, 'fence' | 'formation'>;
   readonly #quorum: RaftQuorum;
   readonly #state: MetadataState;
   readonly #snapshots: SnapshotSender;
@@ -75,13 +74,13 @@ export class MetadataNode {
   #hasFailed = false;
 
   private constructor(options: MetadataNodeOptions, parts: NodeParts) {
-    const { store, room, opened, router, formation } = parts;
+    const { store, room, opened, router } = parts;
     this.#room = room;
     this.self = options.self;
     this.#options = options;
     this.#directory = options.directory;
     this.#router = router;
-    this.#formation = formation;
+    this.#parts = parts;
     const { clock, prng } = options;
     // A fatal error stops the replica first, so that it sends nothing more and pending requests are given up.
     const onFatal = (cause: unknown): void => this.#quorum.fail(cause);
@@ -89,7 +88,7 @@ export class MetadataNode {
       raft: this.#raftOptions(opened),
       log: options.log,
       ...{ store, room },
-      channel: router.channel(peerChannels.raft),
+      channel: parts.fence,
       clock,
       listener: {
         committed: (entries) => this.#committed(entries),
@@ -200,6 +199,7 @@ export class MetadataNode {
     opening.node = node;
     parts.formation.formed(() => node.#quorum.voters);
     options.network.onRefused?.((peer) => node.#refused(peer));
+    parts.fence.start(node.#quorum);
     node.#quorum.start(parts.isFirstStart);
     return node;
   }
@@ -347,7 +347,7 @@ export class MetadataNode {
    * then because the log contains it. The caller closes the store, log and network.
    */
   async close(): Promise<void> {
-    this.#formation.close();
+    this.#parts.formation.close();
     this.#updater?.close();
     this.#duties.deactivate();
     this.#brokerProbe.end();
@@ -362,6 +362,7 @@ export class MetadataNode {
     await this.#compaction.close();
     await this.#quorum.close();
     this.#room.close();
+    await this.#parts.fence.close();
     this.#barriers.close();
     await this.#snapshots.stop();
     // After a failure the image may be wrong and must not be saved.

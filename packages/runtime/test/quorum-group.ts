@@ -145,6 +145,13 @@ export class QuorumGroup {
     return this.#machine(id).store;
   }
 
+  /** The store of a node that does not run, for a command. */
+  stoppedStore(id: number): SimKeyValueStore {
+    const machine = this.#machine(id);
+    machine.store = machine.store.fork('all', this.prng, { clock: this.clock });
+    return machine.store;
+  }
+
   watchedStore(id: number): WatchedStore {
     return this.#process(id).store;
   }

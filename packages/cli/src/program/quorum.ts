@@ -1,8 +1,9 @@
 // Declares `tidemark quorum ...`.
 import { Argument, Option, type Command } from 'commander';
-import { countArgument, runs, withCluster, type Host } from './command.ts';
+import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
 
 const load = () => import('../commands/cluster/quorum.ts');
+const loadRecovery = () => import('../commands/cluster/quorum-recovery.ts');
 
 export function declareQuorum(host: Host, program: Command): void {
   const group = program.command('quorum').description('Show and change the controller quorum');
@@ -54,5 +55,43 @@ Examples:
       .description('Transfer the quorum leadership to another voter')
       .addArgument(new Argument('[voter]', 'NODE_ID (default: the voter with the longest log)')),
     async () => (await load()).transferLeadership,
+  );
+  declareRecovery(host, group);
+}
+
+function withNodeSettings(command: Command): Command {
+  return command
+    .option('-c, --config <file>', 'properties file of the node, as for `tidemark server`')
+    .option('--set <name=value>', 'a setting of the node; repeat for more', collect);
+}
+
+function declareRecovery(host: Host, group: Command): void {
+  runs(
+    host,
+    withNodeSettings(withCluster(group.command('recover')))
+      .description('Restart a quorum that has lost its majority for good, from the best surviving copy')
+      .argument(
+        '[directory...]',
+        'data directories of the other surviving nodes, brokers included; only read',
+      )
+      .option('--dry-run', 'compare the copies and show what could be lost, but change nothing')
+      .option('-y, --yes', 'skip the confirmation')
+      .addHelpText(
+        'after',
+        `
+Run it on one stopped controller, with that node's settings. The node becomes the only voter. Of another machine's directory,
+a copy of meta.properties, metadata and __cluster_metadata-0 is enough. See docs/quorum.md.
+
+Example:
+  tidemark quorum recover -c node-1.properties /mnt/node-4 /mnt/node-5`,
+      ),
+    async () => (await loadRecovery()).recoverQuorum,
+  );
+  runs(
+    host,
+    withNodeSettings(group.command('rejoin'))
+      .description('Back up a stopped node that a recovery has excluded, and let it join the cluster again')
+      .requiredOption('--backup <directory>', 'a new or empty directory for a copy of all data of the node'),
+    async () => (await loadRecovery()).rejoinQuorum,
   );
 }

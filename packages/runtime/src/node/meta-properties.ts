@@ -62,6 +62,12 @@ function parse(text: string, folder: string): MetaProperties {
   return { clusterId: read('cluster.id'), nodeId, directoryId: read('directory.id'), metadataVersion };
 }
 
+/** Returns undefined if the folder has no such file. Throws `StartupError` if it cannot be used. */
+export async function readMetaProperties(disk: Disk, folder: string): Promise<MetaProperties | undefined> {
+  const bytes = await readWholeFile(disk, META_PROPERTIES, MAX_BYTES);
+  return bytes === undefined ? undefined : parse(decodeUtf8(bytes), folder);
+}
+
 /**
  * Reads the file and compares it with the configuration. Returns undefined if the folder has no such file. Throws `StartupError` on a
  * mismatch. Changes nothing, so it can run before the folder is locked.
@@ -73,9 +79,8 @@ export async function checkMetaProperties(
 ): Promise<MetaProperties | undefined> {
   const nodeId = config.get('node.id');
   const clusterId = config.get('cluster.id');
-  const bytes = await readWholeFile(disk, META_PROPERTIES, MAX_BYTES);
-  if (bytes === undefined) return undefined;
-  const found = parse(decodeUtf8(bytes), folder);
+  const found = await readMetaProperties(disk, folder);
+  if (found === undefined) return undefined;
   if (found.nodeId !== nodeId) {
     throw new StartupError(
       `node.id is ${nodeId}, but the directory ${folder} belongs to node ${found.nodeId}`,

@@ -82,6 +82,8 @@ export async function openMetadata(
     observer: loggingObserver(log, observer.raft),
     onWaiting: (missing) =>
       log.info({ missing }, 'waiting for the other voters: all of them must be running for the first start'),
+    onRecovered: (atMs) =>
+      log.warn({ recoveredAtMs: atMs }, 'the quorum was recovered: this node joins the new one'),
     onActive: (isActive) =>
       log.info(
         {},

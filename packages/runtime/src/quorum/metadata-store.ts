@@ -29,6 +29,7 @@ import {
   type VoterSet,
 } from '@tidemark/raft';
 import type { MetadataRoom } from './metadata-room.ts';
+import { NEVER_RECOVERED, recoveriesCodec, type Membership, type RecoveryState } from './recovery-history.ts';
 
 /** Position and voters of the stored image. */
 export interface ImageState {
@@ -39,6 +40,7 @@ export interface ImageState {
 
 const STORED_STATE_VERSION = 1;
 const HARD_STATE_KEY = Uint8Array.of(0x68);
+const RECOVERY_STATE_KEY = Uint8Array.of(0x72);
 const IMAGE_STATE_KEY = Uint8Array.of(0x73);
 /** Key range of the image entries; see the controller's `imageEntries`. */
 export const IMAGE_RANGE = { from: Uint8Array.of(0x69), to: Uint8Array.of(0x6a) } as const;
@@ -48,6 +50,16 @@ const hardStateCodec = struct<HardState>({ term, vote: optional(replicaCodec) })
 const imageStateCodec = struct<ImageState>({
   position: struct<LogPosition>({ endOffset: integer<Offset>(Number.MAX_SAFE_INTEGER), term }),
   voters: votersCodec,
+});
+
+const MEMBERSHIPS: readonly Membership[] = ['member', 'excluded', 'rejoining'];
+const membershipCode = integer<number>(MEMBERSHIPS.length - 1);
+const recoveryStateCodec = struct<RecoveryState>({
+  recoveries: recoveriesCodec,
+  membership: {
+    write: (writer, membership) => membershipCode.write(writer, MEMBERSHIPS.indexOf(membership)),
+    read: (reader) => MEMBERSHIPS[membershipCode.read(reader)]!,
+  },
 });
 
 /** Size of one read when the old image is replaced, in bytes. */
@@ -74,6 +86,27 @@ export class MetadataStore {
     return state ?? { position: ORIGIN, voters: [] };
   }
 
+  async loadRecoveryState(): Promise<RecoveryState> {
+    return (await this.#load(RECOVERY_STATE_KEY, recoveryStateCodec, 'recovery state')) ?? NEVER_RECOVERED;
+  }
+
+  /** Durable. */
+  saveRecoveryState(state: RecoveryState): Promise<void> {
+    return this.#write([{ key: RECOVERY_STATE_KEY, value: encoded(recoveryStateCodec, state) }], true);
+  }
+
+  /** Replaces the image, the hard state and the recovery state in one durable write. The next start restarts the log at the image. */
+  saveRecovered(
+    entries: readonly KeyValueEntry[],
+    state: ImageState,
+    recovery: RecoveryState,
+  ): Promise<void> {
+    return this.replaceImage(entries, state, [
+      { key: HARD_STATE_KEY, value: encoded(hardStateCodec, { term: state.position.term, vote: undefined }) },
+      { key: RECOVERY_STATE_KEY, value: encoded(recoveryStateCodec, recovery) },
+    ]);
+  }
+
   /** Resolves when the state is durable. */
   saveHardState(state: HardState): Promise<void> {
     return this.#write([{ key: HARD_STATE_KEY, value: encoded(hardStateCodec, state) }], true);
@@ -94,9 +127,13 @@ export class MetadataStore {
     return this.#write([...writes, { key: IMAGE_STATE_KEY, value: encoded(imageStateCodec, state) }], sync);
   }
 
-  /** Replaces the whole image with `entries`. Durable. */
-  async replaceImage(entries: readonly KeyValueEntry[], state: ImageState): Promise<void> {
-    const writes: KeyValueWrite[] = [];
+  /** Replaces the whole image with `entries`, atomically with the `other` writes. Durable. */
+  async replaceImage(
+    entries: readonly KeyValueEntry[],
+    state: ImageState,
+    other: readonly KeyValueWrite[] = [],
+  ): Promise<void> {
+    const writes = [...other];
     const kept = new Set(entries.map(({ key }) => keyText(key)));
     const old = this.iterateImage();
     for (let some = await old.next(READ_BYTES); some.length > 0; some = await old.next(READ_BYTES)) {

@@ -3,12 +3,15 @@
 
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, TidemarkError } from '@tidemark/core';
+import { ORIGIN } from '@tidemark/raft';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
 import { peerChannels, PeerRouter } from '../peer-router.ts';
 import { Formation, isAmong } from './formation.ts';
 import { MetadataRoom } from './metadata-room.ts';
 import { MetadataStore } from './metadata-store.ts';
 import { openReplica, type OpenedReplica } from './open-replica.ts';
+import { excludedError, RecoveryFence } from './recovery-fence.ts';
+import { NEVER_RECOVERED, type Recoveries } from './recovery-history.ts';
 
 /** The parts of a metadata node that exist before it joins its quorum. */
 export interface NodeParts {
@@ -17,6 +20,7 @@ export interface NodeParts {
   readonly opened: OpenedReplica;
   readonly router: PeerRouter;
   readonly formation: Formation;
+  readonly fence: RecoveryFence;
   /** This node has just formed the quorum and may lead it at once. */
   readonly isFirstStart: boolean;
 }
@@ -47,6 +51,14 @@ export async function openParts(options: MetadataNodeOptions, onRoomLost: () => 
     onWaiting,
     onPeer: (replica, at) => directory.heard(replica, at),
   });
+  const fence = new RecoveryFence({
+    router,
+    store,
+    recoveries: await loadRecoveries(store, options),
+    peers: configuredVoters.map(({ nodeId }) => nodeId),
+    clock,
+    onJoined: (recoveries) => options.onRecovered?.(recoveries.at(-1)!.atMs),
+  });
   const mayForm = options.isController && configuredVoters.some(({ nodeId }) => nodeId === self.nodeId);
   let isFirstStart = false;
   const isNew = (await store.loadHardState()) === undefined;
@@ -62,7 +74,18 @@ export async function openParts(options: MetadataNodeOptions, onRoomLost: () => 
   }
   const opened = await openReplica(store, options.log);
   checkCluster(options, opened.image);
-  return { store, room, opened, router, formation, isFirstStart };
+  return { store, room, opened, router, formation, fence, isFirstStart };
+}
+
+/** Rejects if this node was excluded. Discards the metadata of a node that rejoins; a crash in between repeats that. */
+async function loadRecoveries(store: MetadataStore, { log }: MetadataNodeOptions): Promise<Recoveries> {
+  const { recoveries, membership } = await store.loadRecoveryState();
+  if (membership === 'member') return recoveries;
+  if (membership === 'excluded') throw excludedError();
+  await log.truncateFullyAndStartAt(ORIGIN.endOffset);
+  await store.replaceImage([], { position: ORIGIN, voters: [] });
+  await store.saveRecoveryState(NEVER_RECOVERED);
+  return NEVER_RECOVERED.recoveries;
 }
 
 /** Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster. */

@@ -25,6 +25,7 @@ import {
   Raft,
   type Entry,
   type EntryRead,
+  type LogPosition,
   type PeerEndpoint,
   type RaftMessage,
   type RaftOptions,
@@ -77,7 +78,7 @@ export interface RaftQuorumOptions {
   readonly log: MetadataLog;
   readonly store: MetadataStore;
   readonly room: Pick<MetadataRoom, 'persist' | 'isFull'>;
-  readonly channel: PeerChannel;
+  readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
   readonly clock: Clock;
   readonly listener: QuorumListener;
   /** Called when a replica announced its own address or that of the leader. */
@@ -174,6 +175,16 @@ export class RaftQuorum {
 
   get logEndOffset(): Offset {
     return this.#raft.logEndOffset;
+  }
+
+  get logEnd(): LogPosition {
+    return this.#raft.logEnd;
+  }
+
+  /** See `Raft.abandonLogBefore`. */
+  abandonLogBefore(term: Term): void {
+    this.#raft.abandonLogBefore(term, this.#now());
+    this.#kick();
   }
 
   votersAsOf(offset: Offset): VoterSet {

@@ -60,7 +60,8 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
         severity: 'critical',
         what: 'no-controller',
         detail: `node ${self.nodeId} finds no active controller, so no topics can be created and no leaders elected. ${majority} of the voters ${ids(voters)} must be running`,
-        remedy: 'start the voters that are down, or repair the network between them',
+        remedy:
+          'start the voters that are down, or repair the network between them; if their disks are lost, recover the quorum (docs/quorum.md)',
         command: 'tidemark quorum status',
       },
     ];
@@ -82,7 +83,9 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
       command: 'tidemark quorum status',
     });
   }
-  if (voters.length > 1 && voters.length - silent.length === majority) {
+  // A single voter is a choice, unless the configuration names more, as after a recovery.
+  const isRedundant = voters.length > 1 || config.get('controller.quorum.voters').length > 1;
+  if (isRedundant && voters.length - silent.length === majority) {
     reasons.push(atRisk(voters.length, silent.length));
   }
   return [...reasons, ...laggingReasons(quorum, self, silentMs)];

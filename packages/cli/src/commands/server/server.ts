@@ -7,9 +7,13 @@ import { parseAssignments, write, type CommandContext } from '../../command-cont
 import { CommandFailure } from '../../exit.ts';
 import { renderList, type Column } from '../../output/report.ts';
 
-interface ServerOptions {
+/** The options that name the settings of a node. */
+export interface NodeOptions {
   readonly config?: string;
   readonly set?: readonly string[];
+}
+
+interface ServerOptions extends NodeOptions {
   readonly endWithParent?: boolean;
   readonly printConfig?: boolean;
 }
@@ -17,10 +21,23 @@ interface ServerOptions {
 /** Environment variables with the prefix of broker settings that belong to the CLI. */
 export const COMMAND_VARIABLES = ['TIDEMARK_BROKERS', 'TIDEMARK_COMMAND_CONFIG', 'TIDEMARK_DEBUG'] as const;
 
+export async function configInputs(
+  context: CommandContext,
+  { config, set }: NodeOptions,
+): Promise<ConfigInputs> {
+  return {
+    ...(config === undefined ? {} : { file: await readFile(config, 'utf8'), fileName: config }),
+    environment: context.io.environment,
+    ignoredVariables: COMMAND_VARIABLES,
+    flags: parseAssignments(set ?? []),
+    readSecretFile: (path) => readFileSync(path, 'utf8'),
+  };
+}
+
 export async function runServer(
   context: CommandContext,
   _args: readonly string[],
-  { config, set, endWithParent = false, printConfig = false }: ServerOptions,
+  { endWithParent = false, printConfig = false, ...node }: ServerOptions,
 ): Promise<number | undefined> {
   // The IPC channel closes when the parent exits for any reason, so that a killed parent leaves no servers running.
   if (endWithParent) {
@@ -29,13 +46,7 @@ export async function runServer(
     if (process.connected) process.once('disconnect', end);
     else end();
   }
-  const inputs: ConfigInputs = {
-    ...(config === undefined ? {} : { file: await readFile(config, 'utf8'), fileName: config }),
-    environment: context.io.environment,
-    ignoredVariables: COMMAND_VARIABLES,
-    flags: parseAssignments(set ?? []),
-    readSecretFile: (path) => readFileSync(path, 'utf8'),
-  };
+  const inputs = await configInputs(context, node);
   if (printConfig) return printEffective(context, inputs);
   return run({
     ...inputs,
