@@ -67,6 +67,19 @@ describe('large requests of Kafka clients', () => {
     );
   });
 
+  it('fetch the offsets of one group in several turns, and get each topic once', async () => {
+    const wanted = { orders: times(25_000, (at) => at), other: [0] };
+    const topics = Object.entries(wanted).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
+    const { groups } = await client.ask(apis.offsetFetch, 8, {
+      groups: [{ groupId: 'wide', topics }],
+    } as never);
+    const found = groups[0]!.topics.map(({ name, partitions }) => [
+      name,
+      partitions.map(({ partitionIndex }) => partitionIndex),
+    ]);
+    expect(found).deep.equal(Object.entries(wanted));
+  });
+
   it('find and describe any number of transactional IDs', async () => {
     const request = { keyType: 1, coordinatorKeys: ids };
     expect(

@@ -1,8 +1,8 @@
 // OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10 on, before by name.
 
 import { checkDuplicates, requests } from '@tidemark/api';
-import { errorTable, TidemarkError } from '@tidemark/core';
-import type { CommittedOffset, FetchOffsetsResponse } from '@tidemark/messages';
+import { errorTable } from '@tidemark/core';
+import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
 import { offsetFetch } from '../../messages/offset-fetch.ts';
 import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
 import type { RequestOf } from '../../wire/api.ts';
@@ -97,6 +97,40 @@ function groupAnswer(group: Group, { error, offsets = [] }: FetchOffsetsResponse
   };
 }
 
+type GroupResponse = ReturnType<typeof groupAnswer>;
+
+/** Divides the partitions of a group into requests that fit into a turn. There is at least one. */
+function* slicesOf(group: Group): Iterable<Group> {
+  let topics: Topic[] = [];
+  let count = 0;
+  for (const topic of group.topics ?? []) {
+    for (let at = 0; at < topic.partitionIndexes.length; at += OFFSETS_PER_TURN) {
+      if (count >= OFFSETS_PER_TURN) {
+        yield { ...group, topics };
+        [topics, count] = [[], 0];
+      }
+      const partitionIndexes = topic.partitionIndexes.slice(at, at + OFFSETS_PER_TURN);
+      topics.push({ ...topic, partitionIndexes });
+      count += partitionIndexes.length;
+    }
+  }
+  yield count === 0 ? group : { ...group, topics };
+}
+
+/** Combines the responses for the slices of a group. An error of one slice is the error of the group. */
+function joined(parts: readonly GroupResponse[]): GroupResponse {
+  if (parts.length === 1) return parts[0]!;
+  const failed = parts.find((part) => part.errorCode !== 0);
+  const topics = new Map<string, GroupResponse['topics'][number]>();
+  for (const topic of parts.flatMap((part) => part.topics)) {
+    const key = `${topic.name}/${topic.topicId}`;
+    const before = topics.get(key)?.partitions;
+    topics.set(key, before === undefined ? topic : { ...topic, partitions: before.concat(topic.partitions) });
+  }
+  // Only version 1 has topics in spite of an error, each partition with that error.
+  return failed?.topics.length === 0 ? failed : { ...(failed ?? parts[0]!), topics: [...topics.values()] };
+}
+
 /** Clients do not expect COORDINATOR_NOT_AVAILABLE here. With both errors they look up the coordinator again. */
 function codeOf(error: CommittedOffset['error']): number {
   const code = errorCode(error);
@@ -104,25 +138,34 @@ function codeOf(error: CommittedOffset['error']): number {
 }
 
 /** Before version 8, the fields of the only group are part of the response itself. */
-const responseOf = (groups: readonly ReturnType<typeof groupAnswer>[]) => ({ ...groups[0], groups });
+const responseOf = (groups: readonly GroupResponse[]) => ({ ...groups[0], groups });
 
 export const offsetFetchHandler = serve(offsetFetch, {
   async handle(call, request) {
-    const answers: ReturnType<typeof groupAnswer>[] = [];
+    const answers: GroupResponse[] = [];
     const groups = groupsOf(request, call.version);
     const error = checkDuplicates(
       groups.map(({ groupId }) => groupId),
       'groups',
     );
-    if (error !== undefined) throw TidemarkError.from(error);
     let offsetsInTurn = 0;
-    for (const group of groups) {
-      const fetched = await fetchGroup(call, group, request.requireStable);
-      answers.push(groupAnswer(group, fetched, call.version));
-      offsetsInTurn += 1 + (fetched.offsets?.length ?? 0);
-      if (offsetsInTurn < OFFSETS_PER_TURN) continue;
+    const yieldAfter = async (offsets: number): Promise<void> => {
+      offsetsInTurn += 1 + offsets;
+      if (offsetsInTurn < OFFSETS_PER_TURN) return;
       offsetsInTurn = 0;
       await new Promise<void>((resolve) => call.context.clock.setTimer(0, resolve));
+    };
+    for (const group of groups) {
+      const parts: GroupResponse[] = [];
+      for (const slice of slicesOf(group)) {
+        const fetched: FetchOffsetsResponse =
+          error === undefined
+            ? await fetchGroup(call, slice, request.requireStable)
+            : { error: failureDetail(error) };
+        parts.push(groupAnswer(slice, fetched, call.version));
+        await yieldAfter(fetched.offsets?.length ?? 0);
+      }
+      answers.push(joined(parts));
     }
     return responseOf(answers);
   },
