@@ -224,7 +224,10 @@ class SeedRun {
       prng.fork('healing'),
     );
     groups.stop();
-    if (loads.hasBacklogTrial === true) await runBacklogTrial(this.#world);
+    if (loads.hasBacklogTrial === true) {
+      kafka?.readBacklog();
+      await runBacklogTrial(this.#world);
+    }
     const { seed, trial = loads.isLean === true ? undefined : trialOf(seed) } = this.#options;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;

@@ -8,6 +8,7 @@ import { COPIES, CopyHistory } from '../clients/copy-history.ts';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type RecordHistory } from '../cluster/checkers/record-history.ts';
 import { openReplicas, placesOf, RECORD_TOPIC } from '../cluster/checkers/replica-checks.ts';
+import { BACKLOG_TRIAL_MS } from '../cluster/faults/backlog-trial.ts';
 import { type GroupClientOptions } from '../cluster/loads/group-client.ts';
 import { type GroupRequests } from '../cluster/loads/group-requests.ts';
 import { REPLICAS } from '../cluster/loads/topic-attempt.ts';
@@ -135,6 +136,20 @@ export class KafkaLoad {
       if (topic !== RECORD_TOPIC) this.#history.check(name, 0, this.#read.get(name) ?? []);
     }
     this.#world.clock.trace.note('kafka transactions', this.#copies.committed, this.#copies.aborted);
+  }
+
+  /** For the backlog trial: a new consumer reads all partitions from their start, one batch per response. */
+  readBacklog(): void {
+    const hasSessions = this.#prng.chance(2);
+    const consumer = this.#consumer('late-consumer', {
+      hasSessions,
+      minBytes: 1,
+      maxBytes: 1_000,
+      partitionMaxBytes: 1,
+      pauseMs: 0,
+    });
+    for (const each of this.#partitions) consumer.assign(each);
+    this.#world.clock.after(BACKLOG_TRIAL_MS, () => consumer.stop());
   }
 
   #client(name: string): KafkaClient {

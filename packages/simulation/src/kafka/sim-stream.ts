@@ -112,13 +112,14 @@ export class SimStream implements ByteStream {
       if (this.#hasPeerClosed) this.end();
       return;
     }
-    const all = Buffer.concat(this.#incoming);
+    // Writes of the same moment can arrive at different ones, so that the broker's state changes between them.
+    const all = Buffer.concat(this.#incoming.splice(0, prng.chance(2) ? 1 : Infinity));
     const length = prng.chance(SPLIT_ONE_IN) ? 1 + prng.below(all.length) : all.length;
-    this.#incoming = length < all.length ? [all.subarray(length)] : [];
+    if (length < all.length) this.#incoming.unshift(all.subarray(length));
     const chunk = all.subarray(0, length);
     this.#clock.trace.note('tcp', length);
     this.#clock.trace.noteBytes(chunk);
     this.#onData(chunk);
-    this.#schedule(0.1);
+    if (this.#incoming.length > 0 || this.#hasPeerClosed) this.#schedule(this.#delayMs());
   };
 }

@@ -1,5 +1,5 @@
 // Ends a run, after everything has healed: on each broker, a fetch stream reads the partitions that the broker leads from their start. A push
-// has room for about one batch, so the partitions compete, and none may starve.
+// has room for one batch, so the partitions compete, and none may starve.
 
 import { isInternalTopic, partitionName, type PartitionIndex } from '@tidemark/core';
 import { type ReplicaManager } from '@tidemark/runtime';
@@ -7,16 +7,18 @@ import { FetchFairness } from '../checkers/fetch-fairness.ts';
 import { type SimulatedNode } from '../nodes/simulated-node.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 
-/** More than the smallest batch, and less than two. */
-const PUSH_BYTES = 130;
+/** Some batches fill a push, and others leave space in it. */
+const PUSH_BYTES = 400;
+/** Only the first batch of a push may exceed this, so a push has one batch. */
+const PARTITION_BYTES = 1;
 const PUSHES_PER_PARTITION = 4;
-const TRIAL_MS = 40;
+export const BACKLOG_TRIAL_MS = 100;
 
 export async function runBacklogTrial(world: SimWorld): Promise<void> {
   const closers = world.hosts.flatMap(({ id, node }) =>
     node?.replicas === undefined ? [] : [read(world, `a stream of broker ${id}`, node, node.replicas)],
   );
-  await world.clock.advance(TRIAL_MS);
+  await world.clock.advance(BACKLOG_TRIAL_MS);
   for (const close of closers) close();
 }
 
@@ -38,7 +40,7 @@ function read(world: SimWorld, reader: string, node: SimulatedNode, replicas: Re
       address: { topic: partition.topic, topicId: partition.topicId, partition: partition.index },
       currentLeaderEpoch: partition.leaderEpoch,
       fetchOffset: offset,
-      maxBytes: PUSH_BYTES,
+      maxBytes: PARTITION_BYTES,
       positionId,
     });
   }
