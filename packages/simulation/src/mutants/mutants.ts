@@ -4,11 +4,13 @@
 import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
+import { kafkaMutants } from './kafka-mutants.ts';
 import { type Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
+import { readMutants } from './read-mutants.ts';
 import { LOSS, recordMutants } from './record-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 import { upkeepMutants } from './upkeep-mutants.ts';
@@ -115,6 +117,8 @@ export const mutants: readonly Mutant[] = [
   ...raftMutants,
   ...diskReplacementMutants,
   ...recordMutants,
+  ...readMutants,
+  ...kafkaMutants,
   ...groupMutants,
   ...reachabilityMutants,
   ...upkeepMutants,
