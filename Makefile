@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 TSC := node node_modules/typescript-native/bin/tsc
@@ -98,6 +98,10 @@ bench-transactions: build
 # of processes, by default one per core.
 sim: build
 	node packages/simulation/dist/cluster/main.js --seeds $(or $(SEEDS),100) --from $(or $(FROM),1) $(if $(EVENTS),--events $(EVENTS)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
+
+# Replays the simulated runs that once failed, each with its clients.
+sim-regressions: build
+	node packages/simulation/dist/cluster/main.js --replay packages/simulation/test/regressions $(if $(JOBS),--jobs $(JOBS))
 
 # Injects faults into three real servers for MINUTES, and reports lost, duplicated and reordered records. SEED selects the faults. With
 # ACKS=1, lost records are counted instead of reported as errors. PROFILE: default or fast. FAULTS: names separated by commas. RATE: records

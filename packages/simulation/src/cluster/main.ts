@@ -1,9 +1,10 @@
 // `make sim`: runs seeds of the simulated cluster on all cores. Progress goes to stderr. The last line of stdout is the result, and the
 // exit code is 1 if a checker reported a violation. After an interrupt, running seeds finish before the results are printed.
 //
-//   node packages/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE] [--profile metadata|records|kafka|clients|outages] [--clients] [--job copies|queue|later|all] [--strict]
+//   node packages/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile metadata|records|kafka|clients|outages] [--clients] [--job copies|queue|later|all] [--strict]
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { STRICT_VARIABLE } from '../clients/expectations.ts';
 import { clientJobs, type ClientShare } from './loads/loads.ts';
@@ -35,8 +36,10 @@ function jobsOf(values: ReturnType<typeof options>): SeedJob[] {
     clients: clientsOf(values),
   };
   if (values.replay !== undefined) {
-    const { seed, schedule, loads } = JSON.parse(readFileSync(values.replay, 'utf8')) as Regression;
-    return [{ ...common, seed, schedule, loads, profile: profileOf(seed), shrink: false }];
+    return savedRuns(values.replay).map((file) => {
+      const { seed, schedule, loads } = JSON.parse(readFileSync(file, 'utf8')) as Regression;
+      return { ...common, seed, schedule, loads, profile: profileOf(seed), shrink: false };
+    });
   }
   const from = Number(values.from);
   return Array.from({ length: Number(values.seeds) }, (_, at) => ({
@@ -46,6 +49,13 @@ function jobsOf(values: ReturnType<typeof options>): SeedJob[] {
     schedule: undefined,
     loads: undefined,
   }));
+}
+
+function savedRuns(path: string): readonly string[] {
+  if (!statSync(path).isDirectory()) return [path];
+  return readdirSync(path)
+    .filter((name) => name.endsWith('.json'))
+    .map((name) => join(path, name));
 }
 
 function options() {

@@ -36,6 +36,8 @@ describe('a simulated cluster of production nodes', function () {
     const { seed, schedule, loads, note } = JSON.parse(
       readFileSync(new URL(name, REGRESSIONS), 'utf8'),
     ) as Regression;
+    // These take several times as long. `make sim-regressions` replays them.
+    if (loads.clients !== undefined || loads.kafka !== undefined) continue;
     it(`passes the regression ${name}: ${note}`, async () => {
       const { violation } = await runSeed({ seed, schedule, loads, factory: productionNodes(seed, loads) });
       expect(violation).to.equal(undefined);
