@@ -101,8 +101,8 @@ const raftMutants: readonly Mutant[] = [
     find: 'await Promise.all([...entries.map((entry) => appendEntry(log, entry)), log.flush()]);',
     replace: 'await Promise.all(entries.map((entry) => appendEntry(log, entry)));',
     expected: ['leader-completeness', 'state-machine-safety', 'acknowledged-command-lost', ...LOSS],
-    // Seed 128 finds it first: several voters must lose power soon after an acknowledgement.
-    seeds: 400,
+    // Several voters must lose power soon after an acknowledgement, which takes many faults.
+    profile: 'records',
   },
   {
     name: 'a full disk for metadata stops the node',

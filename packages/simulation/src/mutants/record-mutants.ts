@@ -60,8 +60,7 @@ export const recordMutants: readonly Mutant[] = [
     find: '            logStartOffset >= this.#deletedBefore);',
     replace: '            logStartOffset >= 0);',
     expected: ['deleted-record-back'],
-    // Seed 125 finds it first.
-    seeds: 380,
+    profile: 'records',
   },
   {
     name: 'a new leader uses its log end offset as the high watermark',
