@@ -16,6 +16,8 @@ export const formatLevels = {
   negativeTimestamps: 2,
   /** The history of `tidemark quorum recover` in the metadata store, and the peer channel of a recovered quorum. */
   quorumRecovery: 2,
+  /** Leaders send no follower across a tombstone or marker that compaction has removed. Until then, followers look for gaps themselves. */
+  purgeCheck: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

@@ -25,7 +25,7 @@ import { closedLog, type LogContext, type LogState } from './log-context.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
 import { LogFiles } from './log-files.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
-import { LogReader, type ReadBatches, type ReadOptions, type ReadResult } from './read/log-reader.ts';
+import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
 import { LogRetention } from './retention/log-retention.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
@@ -458,8 +458,8 @@ export class PartitionLog {
     this.#state.purges.delayMs = delayMs;
   }
 
-  /** A lower bound of the first offset that compaction may have removed from a read at `offset`; Infinity if the read has no gap. */
-  firstGap({ parts }: ReadBatches, offset: Offset): number {
+  /** A lower bound of the first offset that compaction may have removed from batches that were read at `offset`; Infinity if they have no gap. */
+  firstGap(parts: readonly Uint8Array[], offset: Offset): number {
     return firstGap(this.#context, this.#state, parts, offset);
   }
 

@@ -202,6 +202,7 @@ export class ReplicaManager implements TransactionPartitions {
       ticker: this.#ticker,
       quotas: this.#quotas,
       isIsolated: () => this.isIsolated,
+      doLeadersCheckPurges: () => this.#hosted.image.allows('purgeCheck'),
       observer: options.observer,
       onError,
     };

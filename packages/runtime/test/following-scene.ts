@@ -70,6 +70,7 @@ export class FollowingScene {
       exchange: { followerSession: () => this.#end },
       quotas: { follower: this.quota },
       onError: (cause: unknown) => this.errors.push(String(cause)),
+      doLeadersCheckPurges: () => true,
     } as unknown as ReplicaContext;
     return new FollowingReplica({
       ...{ context, log, codecs, topicId: TOPIC_ID, index: 0 as PartitionIndex },

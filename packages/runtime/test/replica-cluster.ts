@@ -4,6 +4,7 @@
 import { expect } from 'chai';
 import {
   failure,
+  METADATA_VERSION,
   topicIdFromBytes,
   type BrokerEpoch,
   type BrokerId,
@@ -33,6 +34,8 @@ const decoder = new TextDecoder();
 export interface ClusterPlan {
   /** `log.cleaner.replica.wait.ms` */
   readonly purgeWaitMs: number;
+  /** `metadata.version` */
+  readonly level: number;
   readonly configs: Readonly<Record<string, string>>;
 }
 
@@ -69,6 +72,7 @@ export class ReplicaCluster {
     const replicas = [1, 2, 3] as BrokerId[];
     const epochs = { leaderEpoch: 0 as LeaderEpoch, partitionEpoch: 0 as PartitionEpoch };
     cluster.#change(
+      { type: 'featureLevel', feature: METADATA_VERSION, level: plan.level },
       { type: 'topic', topicId, name: TOPIC },
       { type: 'partition', topicId, partition, replicas, leader: replicas[0]!, ...epochs },
       ...Object.entries(plan.configs).map(([name, value]): MetadataRecord => ({

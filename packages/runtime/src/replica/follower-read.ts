@@ -26,7 +26,7 @@ async function checkGaps(
 ): Promise<FollowerRead> {
   const read = await reading;
   if (!read.ok || !mayMissPurges()) return read;
-  if (log.firstGap(read, offset) < log.purgeOffset) return 'copyAgain';
+  if (log.firstGap(read.parts, offset) < log.purgeOffset) return 'copyAgain';
   const previous = (offset - 1) as Offset;
   if (previous < log.logStartOffset || log.epochAt(previous) === log.epochAt(offset)) return read;
   // A log that was copied with gaps knows an epoch only from its first remaining batch. If a gap precedes that batch, the epoch may have begun

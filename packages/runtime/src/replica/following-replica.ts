@@ -133,6 +133,10 @@ export class FollowingReplica {
       {
         ...answer,
         isIntact: last !== undefined,
+        firstGap:
+          checked.ok && !context.doLeadersCheckPurges()
+            ? log.firstGap([answer.bytes], answer.baseOffset)
+            : undefined,
         firstBatchOffset: checked.ok ? checked.batches[0]!.baseOffset : answer.baseOffset,
         lastEpoch: (last?.partitionLeaderEpoch ?? -1) as LeaderEpoch,
       },

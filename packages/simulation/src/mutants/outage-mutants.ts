@@ -12,7 +12,7 @@ export const outageMutants: readonly Mutant[] = [
     ...STALE_REPLICA,
     name: 'a follower continues across purged records',
     file: 'runtime/dist/replica/follower-read.js',
-    find: 'log.firstGap(read, offset) < log.purgeOffset',
+    find: 'log.firstGap(read.parts, offset) < log.purgeOffset',
     replace: 'false',
   },
   {
