@@ -133,7 +133,8 @@ describe('a compacted partition with a replica that is behind', () => {
     expect(await cluster.records(3)).to.deep.equal(['bob=2']);
   });
 
-  it('finishes a throttled copy that outlasts all retention times, without starting again', async () => {
+  /** Broker 4 gets the first records, and then nothing for a long time. */
+  async function copySlowly({ isFenced }: { readonly isFenced: boolean }): Promise<void> {
     await start(0);
     await cluster.write('bob', 'aborted', IN_TRANSACTION);
     for (let key = 0; key < 30; key++) await cluster.write('filler', `${key}`);
@@ -143,17 +144,28 @@ describe('a compacted partition with a replica that is behind', () => {
     while (cluster.replica(4).log.logEndOffset < 3) {
       await cluster.clock.advance(100);
     }
+    cluster.fence(4, isFenced);
     await cluster.end('abort');
     await cluster.write('ann', null);
     await cluster.write('cy', '3', IN_TRANSACTION);
     await cluster.end('commit');
     await cluster.work(LONG);
     expect(cluster.image.isr).not.to.include(4);
+    cluster.fence(4, false);
     cluster.applyThrottle(Infinity);
     await cluster.inSync(4);
     await cluster.work(LONG);
     expect(await cluster.records(4)).to.deep.equal(['bob=2', 'cy=3']);
+  }
+
+  it('finishes a throttled copy that outlasts all retention times, without starting again', async () => {
+    await copySlowly({ isFenced: false });
     expect(cluster.copies(4)).to.equal(0);
+  });
+
+  it('starts a copy again if the leader has purged records while the broker was fenced', async () => {
+    await copySlowly({ isFenced: true });
+    expect(cluster.copies(4)).to.equal(1);
   });
 
   it('copies the partition again if an unclean election loses records that it has compacted', async () => {

@@ -123,9 +123,13 @@ export class ReplicaCluster {
   async stop(id: number): Promise<void> {
     this.#running.delete(id);
     await this.node(id).close();
-    const brokerEpoch = this.#epochs.get(id)!;
-    this.#change({ type: 'brokerChange', brokerId: id as BrokerId, brokerEpoch, fenced: true });
+    this.fence(id, true);
     this.alter({ isr: this.image.isr.filter((each) => each !== id) });
+  }
+
+  fence(id: number, fenced: boolean): void {
+    const brokerEpoch = this.#epochs.get(id)!;
+    this.#change({ type: 'brokerChange', brokerId: id as BrokerId, brokerEpoch, fenced });
   }
 
   async close(): Promise<void> {

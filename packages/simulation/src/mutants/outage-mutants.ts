@@ -31,11 +31,4 @@ export const outageMutants: readonly Mutant[] = [
     find: 'new Purges(endOffset)',
     replace: 'new Purges(0)',
   },
-  {
-    ...STALE_REPLICA,
-    name: 'a follower that began empty is trusted after later records were purged',
-    file: 'log/dist/compaction/purges.js',
-    find: 'this.count += 1;',
-    replace: '',
-  },
 ];
