@@ -148,9 +148,7 @@ export class Nemesis {
       case 'slow-disk': {
         const host = this.#any(prng);
         host.diskFactor = fault.factor;
-        return () => {
-          host.diskFactor = 1;
-        };
+        return () => void (host.diskFactor = 1);
       }
       case 'transfer':
         this.#ask(
