@@ -301,7 +301,8 @@ export class FakeCoordinator {
     this.#shard.useTopics({
       byName: (name) => described.find((topic) => topic.name === name),
       byId: (id) => described.find((topic) => topic.id === id),
-      matching: () => [],
+      names: () => [],
+      matching: () => ({ matched: [], checkedCount: 0 }),
     });
     this.#take(this.#shard.updateTopics(this.#time()));
   }

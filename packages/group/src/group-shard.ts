@@ -536,6 +536,11 @@ export class GroupShard implements Shard<GroupTypes> {
     if (this.#serving === 'active') this.#classic.topicsChanged(changed);
   }
 
+  /** Called when ACLs have changed. Call `updateTopics` afterwards. */
+  permissionsChanged(): void {
+    this.#consumers.permissionsChanged();
+  }
+
   /** Assigns the partitions of changed topics. Call it again while it returns records, as with `expireOffsets`. */
   updateTopics(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);

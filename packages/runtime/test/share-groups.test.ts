@@ -41,14 +41,14 @@ class FakeStates implements ShareStatePort {
 
 const groupId = 'workers' as GroupId;
 
-function beat(node: GroupNode, memberEpoch: number) {
+function beat(node: GroupNode, memberEpoch: number, mayDescribe = (): boolean => true) {
   const isJoin = memberEpoch === 0;
   const told: { of: string } = { of: 'waiting' };
   const asking = node.groups.ask<'consumerHeartbeat'>({
     ...{ type: 'consumerHeartbeat', isShare: true, groupId, memberId: 'a' as MemberId, memberEpoch },
     ...{ instanceId: undefined, clientId: 'c', clientHost: 'h', rack: undefined, pattern: undefined },
     ...{ rebalanceTimeoutMs: isJoin ? 0 : undefined, topics: isJoin ? ['t'] : undefined },
-    ...{ assignor: undefined, owned: NO_PARTITIONS, maxWaitMs: 5_000, mayDescribe: () => true },
+    ...{ assignor: undefined, owned: NO_PARTITIONS, maxWaitMs: 5_000, mayDescribe },
   });
   void asking.answer.then((response) => {
     told.of = response.ok ? `${response.memberEpoch}: ${response.assignment?.size ?? '-'}` : response.error;
@@ -66,6 +66,29 @@ async function started(states: FakeStates): Promise<GroupNode> {
 describe('the coordinator of a share group', () => {
   let node: GroupNode;
   afterEach(() => node.close());
+
+  it('takes partitions from a member as soon as an ACL denies it their topic', async () => {
+    node = await started(new FakeStates());
+    let isAllowed = true;
+    beat(node, 0, () => isAllowed);
+    await node.clock.advance(10);
+    const waiting = beat(node, 2, () => isAllowed);
+    await node.clock.advance(10);
+    expect(waiting.of).to.equal('waiting');
+    isAllowed = false;
+    node.change({
+      type: 'acl',
+      resourceType: 'topic',
+      resourceName: 't',
+      patternType: 'literal',
+      principal: 'User:*',
+      host: '*',
+      operation: 'all',
+      permission: 'deny',
+    });
+    await node.clock.advance(10);
+    expect(waiting.of).to.equal('3: 0');
+  });
 
   it('gives members only partitions with a share state, and tries again to create the others', async () => {
     const states = new FakeStates();

@@ -142,8 +142,10 @@ export class ConsumerMembership implements GroupMembership {
     const isOtherType =
       known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH && (await this.#isShareGroup());
     if (this.#isOver) return;
+    // The permission may return before the session ends. Afterwards, the join fails with this error.
+    const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
     if (LOST.has(known.error) && !isOtherType) this.#lose(known.detail);
-    else if (known.retriable) {
+    else if (known.retriable || isRevoked) {
       onEvent({ type: 'retrying', error: known });
     } else {
       this.#fail(known);

@@ -17,13 +17,14 @@ import {
   type UninitializedShares,
 } from '../share/shared-partitions.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import { consumerHeartbeat, removeMember, updatePattern } from './consumer-heartbeat.ts';
+import { consumerHeartbeat, removeMember } from './consumer-heartbeat.ts';
 import { CreatedTopics } from './created-topics.ts';
 import { isConsumerRecord, type ConsumerRecord } from './consumer-record.ts';
 import { JOIN_EPOCH } from './consumer-request.ts';
 import { LiveGroup, type ConsumerContext } from './live-group.ts';
 import { otherRequest, type GroupOffsets, type OtherRequest } from './other-requests.ts';
 import { endWaiting, failWaiting, renewEpoch, settle } from './settle.ts';
+import { matchTopics, updateSubscriptions } from './subscriptions.ts';
 import { NO_TOPICS, type DirectoryTopic, type TopicDirectory } from './topic-directory.ts';
 
 type OnCreated = (groupId: GroupId, topic: DirectoryTopic, context: GroupContext) => void;
@@ -39,7 +40,7 @@ export class ConsumerGroups {
   readonly #uncommitted = new Map<GroupId, number>();
   /** Share groups that may have partitions without share state. */
   readonly #initializing = new Set<GroupId>();
-  /** Groups whose subscribed topics may have changed. */
+  /** Groups whose subscribed topics or permissions may have changed. */
   readonly #outdated = new Set<GroupId>();
   readonly #created = new CreatedTopics();
   readonly #classicOnly = new Set<GroupId>();
@@ -262,7 +263,7 @@ export class ConsumerGroups {
     if (live !== undefined) {
       const { isShare } = live.state;
       live.state = new ConsumerGroup(groupId, this.#records.latest(groupId).values(), isShare);
-      live.resolvedPatterns.clear();
+      live.invalidatePermissions();
     }
   }
 
@@ -278,21 +279,32 @@ export class ConsumerGroups {
     this.#created.see(changed, this.#topics, topics);
     this.#topics = topics;
     for (const groupId of this.groupIds()) {
-      const { state, resolvedPatterns } = this.find(groupId)!;
+      const { state, matches } = this.find(groupId)!;
       const subscribed = state.subscribedTopics();
       const isAffected = changed === undefined || [...changed].some((name) => subscribed.has(name));
       if (isAffected || state.patterns.size > 0) this.#outdated.add(groupId);
-      resolvedPatterns.clear();
+      if (changed === undefined) matches.clear();
+      else for (const each of matches.values()) each.topicsChanged(changed, topics);
+    }
+  }
+
+  /** Called when ACLs have changed. */
+  permissionsChanged(): void {
+    for (const [groupId, live] of this.#live) {
+      if (live.sessions.size === 0) continue;
+      live.invalidatePermissions();
+      this.#outdated.add(groupId);
     }
   }
 
   /** Gives groups whose topics have changed a new assignment. Call it again while it returns records. */
   updateTopics(context: GroupContext, maxRecords: number): void {
-    for (const groupId of this.#outdated) {
+    // A copy, because a group with a costly pattern stays outdated until a later call.
+    for (const groupId of [...this.#outdated]) {
       if (context.records.length >= maxRecords) return;
       this.#updateTopicsOf(groupId, context);
     }
-    this.#created.clear();
+    if (this.#outdated.size === 0) this.#created.clear();
   }
 
   /** A change of the members would assign new topics, too, but without noting that they are new. */
@@ -305,11 +317,8 @@ export class ConsumerGroups {
     const live = this.find(groupId);
     if (live === undefined) return;
     const own = this.#context(live, context);
-    for (const [memberId, { mayDescribe }] of live.sessions) {
-      const pattern = live.state.members.get(memberId)?.pattern;
-      if (pattern === undefined || mayDescribe === undefined || live.resolvedPatterns.has(pattern)) continue;
-      updatePattern(live, pattern, mayDescribe, own);
-    }
+    if (!matchTopics(live, own)) this.#outdated.add(groupId);
+    updateSubscriptions(live, own);
     const created = this.#created.during(live.state, this.#topics, () => {
       renewEpoch(live, undefined, own);
       addSharedPartitions(live, true, own);

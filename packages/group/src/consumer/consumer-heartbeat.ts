@@ -1,8 +1,8 @@
 // ConsumerGroupHeartbeat: a member joins, reports changes or leaves (KIP-848).
 //
-// Differences from Kafka: a response can wait until there is a new assignment, and topics are checked whenever they change.
+// Differences from Kafka: a response can wait until there is a new assignment, and topics and permissions are checked whenever they change.
 
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
 import type { ConsumerHeartbeatRequest } from '../group-request.ts';
 import type { RebalanceCause } from '../rebalance-history.ts';
@@ -13,6 +13,7 @@ import type { ConsumerContext, LiveGroup } from './live-group.ts';
 import { checkMember } from './member-check.ts';
 import { NO_PARTITIONS } from './partition-key.ts';
 import { failWaiting, proceed, renewEpoch, serverAssignors, settle } from './settle.ts';
+import { addPattern, updateSubscriptions } from './subscriptions.ts';
 import { addSharedPartitions } from '../share/shared-partitions.ts';
 
 export function consumerHeartbeat(
@@ -22,7 +23,9 @@ export function consumerHeartbeat(
 ): void {
   const { requestId, memberEpoch } = request;
   const checked = checkMember(live, request, context.settings.consumer.maxSize);
-  const refused = checked.ok ? (checkAssignor(request) ?? resolvePattern(live, request, context)) : checked;
+  const refused = checked.ok
+    ? (checkAssignor(request) ?? checkSubscription(live, request, context))
+    : checked;
   if (refused !== undefined || !checked.ok) {
     context.replies.push({ type: 'consumerHeartbeat', requestId, response: refused! });
   } else if (memberEpoch < JOIN_EPOCH) leave(live, request, context);
@@ -35,36 +38,30 @@ function checkAssignor({ assignor }: ConsumerHeartbeatRequest): Failure | undefi
   return failure('UNSUPPORTED_ASSIGNOR', `The assignor ${assignor} does not exist. Use one of ${names}.`);
 }
 
-/** Evaluates a new pattern, and after a change of the coordinator also a known one, since topics may have changed. */
-function resolvePattern(
+/**
+ * Checks new topics and evaluates a new pattern. A member that may describe none of its topics any more first gives up its partitions, and
+ * then gets the error that it would get for joining. One that has other topics continues with them.
+ */
+function checkSubscription(
   live: LiveGroup,
-  { pattern: asked, memberId, memberEpoch, mayDescribe }: ConsumerHeartbeatRequest,
+  { topics, pattern, memberId, memberEpoch, mayDescribe }: ConsumerHeartbeatRequest,
   context: ConsumerContext,
 ): Failure | undefined {
-  const pattern = asked ?? live.state.members.get(memberId)?.pattern;
-  const isResolved = pattern === undefined || pattern === '' || live.resolvedPatterns.has(pattern);
-  if (isResolved || memberEpoch < JOIN_EPOCH) return undefined;
-  const failed = updatePattern(live, pattern, mayDescribe, context);
-  // There may be too many topics by now for a known pattern. The group keeps those that it has.
-  return asked === undefined ? undefined : failed;
+  if (memberEpoch < JOIN_EPOCH) return undefined;
+  const member = live.state.members.get(memberId);
+  const known = new Set(topics === undefined ? [] : member?.topics);
+  const denied = topics?.find((topic) => !known.has(topic) && !mayDescribe(topic));
+  if (denied !== undefined) return deniedTopic(denied);
+  if (pattern !== undefined && pattern !== '') return addPattern(live, pattern, context);
+  if (member === undefined || (pattern ?? member.pattern ?? '') !== '') return undefined;
+  const { assigned, revoking } = live.state.current(memberId);
+  const named = topics ?? member.topics;
+  const isIdle = named.length > 0 && assigned.size + revoking.size === 0;
+  return isIdle && !named.some(mayDescribe) ? deniedTopic(named[0]!) : undefined;
 }
 
-export function updatePattern(
-  live: LiveGroup,
-  pattern: string,
-  mayDescribe: (topic: string) => boolean,
-  context: ConsumerContext,
-): Failure | undefined {
-  const matching = context.topics.matching(pattern);
-  if (isFailure(matching)) return matching;
-  const topics = matching.filter(mayDescribe);
-  live.resolvedPatterns.add(pattern);
-  const { groupId, patterns } = live.state;
-  if (patterns.get(pattern)?.join() === topics.join()) return undefined;
-  const value = { topics, timestampMs: context.time.timestampMs };
-  live.write({ type: 'topicPattern', groupId, pattern, value }, context);
-  return undefined;
-}
+const deniedTopic = (topic: string): Failure =>
+  failure('TOPIC_AUTHORIZATION_FAILED', `The client may not describe topic ${topic}.`);
 
 function report(
   live: LiveGroup,
@@ -72,21 +69,22 @@ function report(
   replaces: MemberId | undefined,
   context: ConsumerContext,
 ): void {
-  const { memberId, memberEpoch, requestId, owned, mayDescribe } = request;
+  const { memberId, memberEpoch, requestId, owned, mayDescribe, principal = '', clientHost } = request;
   if (replaces !== undefined) replaceStatic(live, replaces, memberId, context);
   const type = live.state.members.has(memberId) ? 'subscriptionChanged' : 'memberJoined';
   const isNew = updateMember(live, request, context);
-  // A pattern may have been evaluated for this request.
-  if (isNew || context.records.length > 0) {
+  const session = live.session(memberId);
+  const identity = `${principal} ${clientHost}`;
+  if (isNew || session.access?.identity !== identity) {
+    session.access = { identity, mayDescribe, denied: undefined };
+    updateSubscriptions(live, context);
     renewEpoch(live, isNew ? { type, memberId, clientReason: undefined } : undefined, context);
     addSharedPartitions(live, false, context);
   }
-  const session = live.session(memberId);
   failWaiting(live, memberId, session, context, SUPERSEDED);
   session.deadlineMs = context.time.nowMs + context.settings.consumer.sessionTimeoutMs;
   // A member that joins again has given up everything.
   session.reported = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : (owned ?? session.reported);
-  session.mayDescribe = mayDescribe;
   session.waiting = { requestId, epoch: memberEpoch, ...patience(request, context) };
   live.noteDeadline(session);
   // Most heartbeats change nothing, so the other members need not be looked at.
@@ -127,7 +125,6 @@ function updateMember(live: LiveGroup, request: ConsumerHeartbeatRequest, contex
   if (before !== undefined && isSameMember(before, value)) return false;
   live.write({ type: 'consumerMember', groupId, memberId, value }, context);
   if (before === undefined) return true;
-  dropUnusedPattern(live, before.pattern, context);
   return (
     before.topics.join() !== value.topics.join() ||
     before.pattern !== value.pattern ||
@@ -138,14 +135,6 @@ function updateMember(live: LiveGroup, request: ConsumerHeartbeatRequest, contex
 
 function isSameMember(one: StoredConsumer, other: StoredConsumer): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
-}
-
-function dropUnusedPattern(live: LiveGroup, pattern: string | undefined, context: ConsumerContext): void {
-  const { groupId, members, patterns } = live.state;
-  if (pattern === undefined || !patterns.has(pattern)) return;
-  for (const member of members.values()) if (member.pattern === pattern) return;
-  live.resolvedPatterns.delete(pattern);
-  live.write({ type: 'topicPattern', groupId, pattern, value: undefined }, context);
 }
 
 /** The new member continues with the assignment of the old one, so that the group need not rebalance. */
@@ -207,12 +196,11 @@ export function removeMember(
 ): void {
   const { state, sessions } = live;
   const { memberId } = cause;
-  const { pattern } = state.members.get(memberId)!;
   const session = sessions.get(memberId);
   const message = `${memberId} is no longer a member of group ${state.groupId}.`;
   if (session !== undefined)
     failWaiting(live, memberId, session, context, failure('UNKNOWN_MEMBER_ID', message));
   forget(live, memberId, context);
-  dropUnusedPattern(live, pattern, context);
+  updateSubscriptions(live, context);
   renewEpoch(live, cause, context);
 }

@@ -31,7 +31,9 @@ export interface ConsumerHeartbeat {
   readonly owned: PartitionSet | undefined;
   /** How long the response may wait for a new assignment. 0 answers at once. */
   readonly maxWaitMs: number;
-  /** Whether the client may know of a topic that matches its pattern. */
+  /** Undefined if clients are not authenticated. */
+  readonly principal?: string | undefined;
+  /** Whether the client may know of a topic, by the ACLs at the time of each call. */
   readonly mayDescribe: (topic: string) => boolean;
 }
 

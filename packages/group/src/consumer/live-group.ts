@@ -8,6 +8,8 @@ import type { ConsumerGroup } from './consumer-group.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { PartitionSet } from './partition-key.ts';
+import type { PatternMatches } from './pattern-matches.ts';
+import type { MemberAccess } from './subscriptions.ts';
 import type { TopicDirectory } from './topic-directory.ts';
 
 /** A heartbeat that is answered when there is news for the member, or when its time is over. */
@@ -32,7 +34,8 @@ export interface ConsumerSession {
   revokeDeadlineMs: number;
   /** The partitions that the member last reported as its own; undefined if this coordinator has not heard of any. */
   reported: PartitionSet | undefined;
-  mayDescribe: ((topic: string) => boolean) | undefined;
+  /** Undefined until this coordinator gets a heartbeat, and for members with the classic protocol. */
+  access: MemberAccess | undefined;
   waiting: WaitingHeartbeat | undefined;
 }
 
@@ -46,8 +49,8 @@ export class LiveGroup {
   state: ConsumerGroup;
   readonly sessions = new Map<MemberId, ConsumerSession>();
   readonly history = new RebalanceHistory();
-  /** Patterns whose topics are up to date. */
-  readonly resolvedPatterns = new Set<string>();
+  /** By pattern. */
+  readonly matches = new Map<string, PatternMatches>();
   /** A lower bound for the deadlines of the sessions. */
   earliestDeadlineMs = Infinity;
 
@@ -67,7 +70,7 @@ export class LiveGroup {
     if (session === undefined) {
       session = {
         ...{ deadlineMs: Infinity, revokeDeadlineMs: Infinity },
-        ...{ reported: undefined, mayDescribe: undefined, waiting: undefined },
+        ...{ reported: undefined, access: undefined, waiting: undefined },
       };
       this.sessions.set(memberId, session);
     }
@@ -85,6 +88,11 @@ export class LiveGroup {
       session.revokeDeadlineMs = isRevoking ? nowMs + rebalanceTimeoutMs : Infinity;
     }
     this.refreshDeadline();
+  }
+
+  /** The permissions of all members must be checked again. */
+  invalidatePermissions(): void {
+    for (const { access } of this.sessions.values()) if (access !== undefined) access.denied = undefined;
   }
 
   /** Call this after a deadline of the session has changed. */

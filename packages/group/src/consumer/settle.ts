@@ -15,6 +15,7 @@ import { rangeServerAssignor } from './range-assignor.ts';
 import { reconcile } from './reconciliation.ts';
 import { simpleAssignor } from '../share/simple-assignor.ts';
 import type { ServerAssignor } from './server-assignor.ts';
+import { allowedTopics, denialsOf } from './subscriptions.ts';
 import { hashOfTopics, type DirectoryTopic } from './topic-directory.ts';
 import { uniformAssignor } from './uniform-assignor.ts';
 
@@ -30,7 +31,7 @@ const SHORT_INTERVAL_MS = 200;
 const BUSY_INTERVAL_MS = 1_000;
 const TOPICS_CHANGED: RebalanceCause = { type: 'topicsChanged' };
 
-/** Starts a new epoch if there is a `cause`, or if the subscribed topics have changed. */
+/** Starts a new epoch if there is a `cause`, or if the subscribed topics or the permissions for them have changed. */
 export function renewEpoch(
   live: LiveGroup,
   cause: RebalanceCause | undefined,
@@ -38,7 +39,7 @@ export function renewEpoch(
 ): void {
   const { state } = live;
   const subscribed = state.subscribedTopics();
-  const topicsHash = hashOfTopics(subscribed, context.topics);
+  const topicsHash = hashOfTopics(subscribed, context.topics, denialsOf(live));
   if (cause === undefined && topicsHash === state.topicsHash) return;
   const { time, settings } = context;
   const generation = state.epoch as Generation;
@@ -65,11 +66,15 @@ export function settle(live: LiveGroup, context: ConsumerContext): void {
 function assign(live: LiveGroup, context: ConsumerContext): void {
   const { state } = live;
   const { groupId } = state;
-  const subscribed = [...state.subscribedTopics()].sort();
-  const topics = subscribed.flatMap((name) => context.topics.byName(name) ?? []);
+  const allowed = new Map(
+    [...state.members.keys()].map((memberId) => [memberId, allowedTopics(live, memberId)]),
+  );
+  const subscribed = new Set<string>();
+  for (const names of allowed.values()) for (const name of names) subscribed.add(name);
+  const topics = [...subscribed].sort().flatMap((name) => context.topics.byName(name) ?? []);
   const byId = new Map(topics.map((topic) => [topic.id, topic]));
   const members = [...state.members].map(([memberId, member]) => {
-    const names = state.topicsOf(member);
+    const names = allowed.get(memberId)!;
     const previous = validPartitions(state, state.target(memberId), names, byId);
     return { memberId, instanceId: member.instanceId, rack: member.rack, topics: names, previous };
   });

@@ -13,27 +13,42 @@ export interface DirectoryTopic {
 export interface TopicDirectory {
   byName(name: string): DirectoryTopic | undefined;
   byId(id: TopicId): DirectoryTopic | undefined;
+  names(): Iterable<string>;
   /**
-   * Names of the topics that match a regular expression (RE2) as a whole, sorted. Returns INVALID_REGULAR_EXPRESSION if it cannot be used.
-   * The time must be linear in the number and length of the names.
+   * Evaluates a regular expression (RE2) for the first `checkedCount` of the names: as many as possible in a limited time, and at least one. It
+   * must match a name as a whole. Returns INVALID_REGULAR_EXPRESSION if it cannot be used.
    */
-  matching(pattern: string): readonly string[] | Failure;
+  matching(pattern: string, names: readonly string[]): MatchedNames | Failure;
+}
+
+export interface MatchedNames {
+  readonly matched: readonly string[];
+  readonly checkedCount: number;
 }
 
 export const NO_TOPICS: TopicDirectory = {
   byName: () => undefined,
   byId: () => undefined,
-  matching: () => [],
+  names: () => [],
+  matching: (_pattern, names) => ({ matched: [], checkedCount: names.length }),
 };
 
-/** Changes if one of these topics is created, deleted, recreated or gets more partitions. At most 2^53 - 1, as records store it. */
-export function hashOfTopics(names: Iterable<string>, topics: TopicDirectory): number {
+/**
+ * Changes if one of these topics is created, deleted, recreated or gets more partitions, and with the `denials` of members. At most 2^53 - 1,
+ * as records store it.
+ */
+export function hashOfTopics(
+  names: Iterable<string>,
+  topics: TopicDirectory,
+  denials: readonly string[] = [],
+): number {
   let high = 0xdeadbeef;
   let low = 0x41c6ce57;
-  for (const name of [...names].sort()) {
-    const topic = topics.byName(name);
-    if (topic === undefined) continue;
-    const text = `${topic.id}${topic.partitionCount};`;
+  const existing = [...names].sort().flatMap((name) => topics.byName(name) ?? []);
+  for (const text of [
+    ...existing.map(({ id, partitionCount }) => `${id}${partitionCount};`),
+    ...denials.toSorted(),
+  ]) {
     for (let at = 0; at < text.length; at++) {
       high = Math.imul(high ^ text.charCodeAt(at), 2654435761);
       low = Math.imul(low ^ text.charCodeAt(at), 1597334677);

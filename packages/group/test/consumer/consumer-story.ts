@@ -77,6 +77,12 @@ export class ConsumerStory {
     this.coordinator.take(shard.updateTopics(timeAt(this.nowMs)), this.nowMs);
   }
 
+  aclsChanged(): void {
+    const { shard } = this.coordinator;
+    shard.permissionsChanged();
+    this.coordinator.take(shard.updateTopics(timeAt(this.nowMs)), this.nowMs);
+  }
+
   /** Returns the ID of the request. */
   ask(request: Record<string, unknown> & { readonly type: GroupRequest['type'] }): number {
     const requestId = this.#nextId++ as RequestId;

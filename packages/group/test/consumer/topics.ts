@@ -3,6 +3,9 @@
 import { failure, type TopicId } from '@tidemark/core';
 import type { DirectoryTopic, TopicDirectory } from '@tidemark/group';
 
+/** A pattern is evaluated for this many names at a time. */
+export const NAMES_PER_STEP = 20;
+
 export interface TestTopic {
   readonly partitions: number;
   /** Racks of the replicas by partition. */
@@ -24,10 +27,12 @@ export function testTopics(topics: Readonly<Record<string, TestTopic>>): TopicDi
   return {
     byName: (name) => all.find((topic) => topic.name === name),
     byId: (id) => all.find((topic) => topic.id === id),
-    matching: (pattern) => {
+    names: () => Object.keys(topics),
+    matching: (pattern, names) => {
       if (pattern.startsWith('(')) return failure('INVALID_REGULAR_EXPRESSION');
       const expression = new RegExp(`^(?:${pattern})$`);
-      return all.map(({ name }) => name).filter((name) => expression.test(name));
+      const checked = names.slice(0, NAMES_PER_STEP);
+      return { matched: checked.filter((name) => expression.test(name)), checkedCount: checked.length };
     },
   };
 }

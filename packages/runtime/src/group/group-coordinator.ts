@@ -253,8 +253,10 @@ export class GroupCoordinator {
       if (before === undefined || after !== undefined) continue;
       for (const served of this.#coordinator.partitions) served.topicDeleted(before);
     }
-    if (names.size === 0) return;
-    for (const served of this.#coordinator.partitions) served.topicsChanged(image, names);
+    for (const served of this.#coordinator.partitions) {
+      if (names.size > 0) served.topicsChanged(image, names);
+      if (image.access.acls !== previous.access.acls) served.aclsChanged();
+    }
   }
 }
 

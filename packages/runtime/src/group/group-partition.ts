@@ -165,6 +165,12 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     this.#updateTopics();
   }
 
+  /** Gives members the topics that they may describe now, and takes the others from them. */
+  aclsChanged(): void {
+    this.#shard.permissionsChanged();
+    this.#updateTopics();
+  }
+
   /** After a failed write, the shard repeats it with its deadlines. */
   #updateTopics(): void {
     if (this.state !== 'active') return;

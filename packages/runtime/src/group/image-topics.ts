@@ -1,6 +1,6 @@
 // The topics of a metadata image for groups with the new protocol, and their topic patterns (RE2, as in Kafka).
 //
-// Contract: the cost of a pattern is limited before it is evaluated, so that it cannot block the event loop for long.
+// Contract: the cost of a pattern is limited for each call, so that it cannot block the event loop for long.
 
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
@@ -10,7 +10,7 @@ import { RE2JS, RE2JSException } from 're2js';
 const MAX_PATTERN_LENGTH = 1_000;
 /** Length of the pattern times its repetition counts. Compiling takes up to 0.1 s at this limit. */
 const MAX_REPETITION = 10_000;
-/** Instructions of the compiled pattern times the length of all names. At this limit, evaluating takes up to 0.2 s. */
+/** Instructions of the compiled pattern times the length of the names in one call. At this limit, evaluating takes up to 0.2 s. */
 const MAX_MATCHING_COST = 50_000_000;
 
 export function topicsOfImage(image: MetadataImage): TopicDirectory {
@@ -23,21 +23,26 @@ export function topicsOfImage(image: MetadataImage): TopicDirectory {
   return {
     byName: (name) => describe(image.topicByName(name)),
     byId: (id) => describe(image.topicById(id)),
-    matching: (pattern) => matchingTopics(image, pattern),
+    names: () => [...image.topics()].map(({ name }) => name),
+    matching: matchingNames,
   };
 }
 
-function matchingTopics(image: MetadataImage, pattern: string): readonly string[] | Failure {
+function matchingNames(pattern: string, names: readonly string[]): ReturnType<TopicDirectory['matching']> {
   const compiled = compile(pattern);
   if (!(compiled instanceof RE2JS)) return compiled;
   // In Kafka, `.*` also matches internal topics, which applications rarely want.
   const isWanted = (name: string): boolean => !isInternalTopic(name) || pattern.includes('__');
-  const names = [...image.topics()].map(({ name }) => name).filter(isWanted);
-  const length = names.reduce((sum, name) => sum + name.length, 0);
-  if (compiled.programSize() * length > MAX_MATCHING_COST) {
-    return invalid(pattern, `is too complex for ${names.length} topics`);
+  const matched: string[] = [];
+  let checkedCount = 0;
+  let cost = 0;
+  for (const name of names) {
+    cost += compiled.programSize() * name.length;
+    if (cost > MAX_MATCHING_COST && checkedCount > 0) break;
+    checkedCount += 1;
+    if (isWanted(name) && compiled.matches(name)) matched.push(name);
   }
-  return names.filter((name) => compiled.matches(name)).sort();
+  return { matched, checkedCount };
 }
 
 function compile(pattern: string): RE2JS | Failure {

@@ -3,11 +3,15 @@
 import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
 import { parsePartitionKey, type ConsumerHeartbeatRequest, type PartitionSet } from '@tidemark/group';
 import { failureDetail, type ConsumerGroupHeartbeatResponse } from '@tidemark/messages';
+import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node.ts';
 import { asked, topicIdOf } from './group-requests.ts';
 import type { Call } from '../../request.ts';
 
-type Heartbeat = Omit<ConsumerHeartbeatRequest, 'type' | 'requestId' | 'clientHost' | 'mayDescribe'>;
+type Heartbeat = Omit<
+  ConsumerHeartbeatRequest,
+  'type' | 'requestId' | 'clientHost' | 'principal' | 'mayDescribe'
+>;
 
 /** Members may only subscribe to topics that they may describe. The response waits until there is news or the client sends another request. */
 export async function memberHeartbeat(
@@ -16,13 +20,19 @@ export async function memberHeartbeat(
   heartbeat: Heartbeat,
 ): Promise<ConsumerGroupHeartbeatResponse> {
   const { groupId, memberId, topics } = heartbeat;
-  const mayDescribe = (topic: string): boolean =>
-    context.authorizer.allows(call.caller, 'describe', 'topic', topic);
-  const denied = topics?.find((topic) => !mayDescribe(topic));
+  // The coordinator keeps the function, which must not keep the call.
+  const mayDescribe = describePermission(context, call.caller);
+  // For members, the coordinator decides: they can repeat topics that they have subscribed to before.
+  const denied = heartbeat.memberEpoch > 0 ? undefined : topics?.find((topic) => !mayDescribe(topic));
   if (denied !== undefined) return { error: failureDetail(deniedTopic(denied)), memberEpoch: 0 };
   const answer = asked<'consumerHeartbeat'>(context, call, {
     ...heartbeat,
-    ...{ type: 'consumerHeartbeat', clientHost: call.caller.host, mayDescribe },
+    ...{
+      type: 'consumerHeartbeat',
+      clientHost: call.caller.host,
+      principal: call.caller.principal,
+      mayDescribe,
+    },
   });
   call.onNextRequest?.(() => void context.groups.ask<'endWait'>({ type: 'endWait', groupId, memberId }));
   const response = await answer;
@@ -33,6 +43,11 @@ export async function memberHeartbeat(
     assignment: assignment === undefined ? null : { partitions: placesOf(context, assignment) },
   };
 }
+
+const describePermission =
+  ({ authorizer }: BrokerContext, caller: Caller) =>
+  (topic: string): boolean =>
+    authorizer.allows(caller, 'describe', 'topic', topic);
 
 const deniedTopic = (topic: string): Failure =>
   failure('TOPIC_AUTHORIZATION_FAILED', `The client may not describe topic ${topic}.`);
