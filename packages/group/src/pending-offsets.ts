@@ -1,7 +1,8 @@
 // Offsets that a transaction has committed while it is open (KIP-98). They become the offsets of the group when the transaction commits, and
 // are dropped when it aborts.
 //
-// Contract: an offset that is committed or deleted without a transaction replaces pending ones, because the later change counts.
+// Contract: the offset that was sent last counts. A commit, with or without a transaction, and a deletion remove the pending offsets that were
+// sent before. Their order is that of their records, so it survives compaction and a change of coordinator.
 
 import { Timeline, type PartitionIndex } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
@@ -9,9 +10,15 @@ import type { GroupRecord, PendingOffset, PendingOffsetRecord } from './group-re
 import type { TopicPartition } from './group-request.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 
+interface Entry {
+  readonly value: PendingOffset;
+  /** The offset of its record. */
+  readonly logOffset: number;
+}
+
 export class PendingOffsets {
   /** By group, then by producer and partition. */
-  readonly #offsets = new Timeline<PendingOffset>();
+  readonly #offsets = new Timeline<Entry>();
   readonly #groups = new Set<GroupId>();
 
   /** Whether the group had offsets in a transaction since this state was loaded, or in a record that compaction had not removed by then. */
@@ -26,7 +33,12 @@ export class PendingOffsets {
 
   replay({ groupId, producerId, value, ...place }: PendingOffsetRecord, offset: number): void {
     this.#groups.add(groupId);
-    this.#offsets.set(offset, groupId, `${producerId}:${offsetKey(place)}`, value);
+    this.#offsets.set(
+      offset,
+      groupId,
+      `${producerId}:${offsetKey(place)}`,
+      value && { value, logOffset: offset },
+    );
   }
 
   commit(highWatermark: number): void {
@@ -76,11 +88,27 @@ export class PendingOffsets {
   ): { readonly records: readonly GroupRecord[]; readonly isDone: boolean } {
     const records: GroupRecord[] = [];
     let bytes = 0;
-    for (const { groupId, producerId: id, place, value } of this.#all()) {
+    const all = this.#all();
+    const others = new Map<string, typeof all>();
+    for (const entry of all) {
+      if (!commit || entry.producerId === producerId) continue;
+      const key = `${entry.place} ${entry.groupId}`;
+      const entries = others.get(key) ?? [];
+      entries.push(entry);
+      others.set(key, entries);
+    }
+    const isFull = (moreBytes: number): boolean => (bytes += moreBytes) > maxBytes && records.length > 0;
+    for (const { groupId, producerId: id, place, value, logOffset } of all) {
       if (id !== producerId || !isMeant(value)) continue;
-      bytes +=
-        2 * (RECORD_BYTES + MAX_UNIT_BYTES * (groupId.length + value.offset.metadata.length) + place.length);
-      if (records.length > 0 && bytes > maxBytes) return { records, isDone: false };
+      const keyBytes = RECORD_BYTES + MAX_UNIT_BYTES * groupId.length + place.length;
+      // These come first, because a repeated call finds them only while this offset is pending.
+      for (const other of others.get(`${place} ${groupId}`) ?? []) {
+        if (other.logOffset > logOffset) continue;
+        if (isFull(keyBytes)) return { records, isDone: false };
+        records.push(tombstone(groupId, other.producerId, place));
+      }
+      if (isFull(2 * (keyBytes + MAX_UNIT_BYTES * value.offset.metadata.length)))
+        return { records, isDone: false };
       if (commit) records.push({ type: 'offset', groupId, ...parseOffsetKey(place), value: value.offset });
       records.push(tombstone(groupId, producerId, place));
     }
@@ -90,10 +118,10 @@ export class PendingOffsets {
 
   #all() {
     return [...this.#offsets.latestOwners()].flatMap((groupId) =>
-      [...this.#offsets.latest(groupId)].map(([key, value]) => ({
+      [...this.#offsets.latest(groupId)].map(([key, entry]) => ({
         ...parseKey(key),
         groupId: groupId as GroupId,
-        value,
+        ...entry,
       })),
     );
   }

@@ -17,11 +17,13 @@ const orders = { topic: 'orders', partition: 0 as PartitionIndex };
 
 class Scene {
   readonly replies: GroupReply[] = [];
+  /** The producer of the following requests. */
+  producerId = 7;
   coordinator = new Coordinator({ reply: (reply) => this.replies.push(reply) }, 0);
 
   /** Without `epoch`, the commit is not part of a transaction. */
   commit(offset: number, epoch?: number, rest: object = {}): string {
-    const producer = epoch === undefined ? undefined : { producerId: 7, producerEpoch: epoch };
+    const producer = epoch === undefined ? undefined : { producerId: this.producerId, producerEpoch: epoch };
     this.coordinator.handle(
       {
         ...{ type: 'commitOffsets', requestId: 1 as RequestId, groupId, producer },
@@ -38,7 +40,12 @@ class Scene {
   end(outcome: 'abort' | 'commit', epoch: number, raisesEpoch = true, maxBytes = 10_000): string {
     this.coordinator.handle(
       {
-        ...{ type: 'endTransaction', requestId: 1 as RequestId, groupId: '' as GroupId, producerId: 7 },
+        ...{
+          type: 'endTransaction',
+          requestId: 1 as RequestId,
+          groupId: '' as GroupId,
+          producerId: this.producerId,
+        },
         ...{ producerEpoch: epoch, raisesEpoch, commit: outcome === 'commit', maxBytes },
       },
       0,
@@ -52,6 +59,19 @@ class Scene {
     if (!fetched.ok) return fetched.error;
     const { committed, isPending } = fetched.offsets[0]!;
     return `${committed?.offset ?? 'none'}${isPending ? ', pending' : ''}`;
+  }
+
+  of(producerId: number): this {
+    this.producerId = producerId;
+    return this;
+  }
+
+  /** Keeps the last record of each key, unless it is a tombstone. */
+  compact(): void {
+    const { log } = this.coordinator;
+    const last = new Map(log.map((record) => [record.key.join(), record]));
+    const kept = log.filter((record) => last.get(record.key.join()) === record && record.value !== null);
+    log.splice(0, log.length, ...kept);
   }
 
   /** Another coordinator loads the log. */
@@ -70,6 +90,49 @@ class Scene {
     return reply.response.ok ? 'ok' : reply.response.error;
   }
 }
+
+describe('offsets of two transactions', () => {
+  const pauses: Record<string, (scene: Scene) => void> = {
+    'at one coordinator': () => undefined,
+    'with changes of coordinator': (scene) => scene.moveOn(),
+    'with compaction': (scene) => {
+      scene.compact();
+      scene.moveOn();
+    },
+  };
+  for (const [name, pause] of Object.entries(pauses)) {
+    it(`count in the order in which they were sent, ${name}`, () => {
+      const offsetsAfter = (...ends: (readonly [number, 'abort' | 'commit'])[]): string[] => {
+        const scene = new Scene();
+        // The producer that has begun first sends the last offset.
+        scene.of(2).commit(5, 0);
+        scene.of(1).commit(10, 0);
+        scene.of(2).commit(20, 0);
+        return ends.map(([producerId, outcome]) => {
+          pause(scene);
+          scene.of(producerId).end(outcome, 1);
+          return scene.offset;
+        });
+      };
+      expect(offsetsAfter([2, 'commit'], [1, 'commit'])).deep.equal(['20', '20']);
+      expect(offsetsAfter([1, 'commit'], [2, 'commit'])).deep.equal(['10, pending', '20']);
+      expect(offsetsAfter([2, 'abort'], [1, 'commit'])).deep.equal(['none, pending', '10']);
+    });
+  }
+
+  it('keep their order if the end needs several writes', () => {
+    const scene = new Scene();
+    for (const producerId of [1, 2, 3]) scene.of(producerId).commit(producerId, 0);
+    const offsets = [0, 1, 2].map(() => {
+      scene.end('commit', 1, true, 1);
+      scene.moveOn();
+      return scene.offset;
+    });
+    expect(offsets).deep.equal(['none, pending', 'none, pending', '3']);
+    scene.of(1).end('commit', 1);
+    expect(scene.offset).equal('3');
+  });
+});
 
 describe('offsets in a transaction', () => {
   let scene: Scene;
