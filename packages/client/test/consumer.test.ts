@@ -299,6 +299,37 @@ describe('Consumer', () => {
     expect(consumer.metrics.prefetchedBytes).to.equal(0);
   });
 
+  it('reads other partitions of a broker while the handler of one with a backlog does not return', async () => {
+    const values = numbered(30, 'x'.repeat(1000));
+    for (const value of values) log.place(batchOf([value]));
+    const size = log.batches[0]!.length;
+    const config = { 'fetch.max.bytes': 10 * size, 'max.partition.fetch.bytes': 2 * size };
+    const consumer = fixture.consumer({ ...text, config });
+    consumer.assign([0, 1].map((partition) => ({ topic: 'orders', partition, position: 'start' })));
+    fixture.clock.hurryMs = 500;
+    const handled: (string | null)[][] = [[], []];
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const running = consumer.run({
+      concurrency: 2,
+      eachMessage: async ({ partition, value }) => {
+        if (partition === 0) await released;
+        handled[partition]!.push(value);
+      },
+    });
+    await until(() => consumer.metrics.prefetchedBytes >= 8 * size);
+    await quiet();
+    for (const value of values) fixture.cluster.partition('orders', 1).place(batchOf([value]));
+    fixture.cluster.pumpAll();
+    fixture.clock.advance(1_000);
+    await until(() => handled[1]!.length === values.length);
+    release();
+    await until(() => handled[0]!.length === values.length);
+    expect(handled).to.deep.equal([values, values]);
+    await consumer.close();
+    await running;
+  });
+
   it('reports a corrupt batch once, and stays there until seek', async () => {
     place(['a'], ['b', 'bb'], ['c']);
     log.batches[1]![70]! ^= 1;

@@ -138,6 +138,7 @@ export class ConsumerRun<K, V> {
     this.#stops.delete(stop);
     partition.interrupt = undefined;
     partition.inProcess = false;
+    partition.blockedSinceMs = undefined;
     if (partition.generation === read.generation) {
       // Deliver the unprocessed rest first next time. Its credit was already returned.
       if (next <= batch.lastOffset) partition.putBack(batch.bytes, next);

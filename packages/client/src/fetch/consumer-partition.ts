@@ -45,6 +45,10 @@ export class ConsumerPartition {
   withheld = false;
   /** `run` is processing a batch of this partition. The next batch has to wait. */
   inProcess = false;
+  /** Since when its handler has kept the next batch waiting although `run` could begin one, in monotonic time. */
+  blockedSinceMs: number | undefined;
+  /** Its handler is slow. It is not fetched until its batches are used up. */
+  isDraining = false;
   /** A batch is being delivered record by record and is not finished. */
   inReading = false;
   /** Makes `run` stop after the current record. */
@@ -85,7 +89,7 @@ export class ConsumerPartition {
   topicId = '';
   highWatermark = -1;
   logStartOffset = -1;
-  #chunks: Chunk[] = [];
+  readonly #chunks: Chunk[] = [];
   /** Positions in former topics of the same name, by topic id. */
   readonly #left = new Map<string, LeftPlace>();
 
@@ -128,15 +132,14 @@ export class ConsumerPartition {
     this.position = position;
   }
 
-  /** Discards fetched batches and returns their credit. Returns the number of discarded bytes. */
-  clear(): number {
+  /** Discards fetched batches, except the first `keptChunks` chunks, and returns their credit. Returns the number of discarded bytes. */
+  clear(keptChunks = 0): number {
     let thrownAway = 0;
-    for (const { window, bytes, at } of this.#chunks) {
+    for (const { window, bytes, at } of this.#chunks.splice(keptChunks)) {
       if (window === undefined) continue;
       window.left(bytes.length - at);
       thrownAway += bytes.length - at;
     }
-    this.#chunks = [];
     return thrownAway;
   }
 
@@ -147,11 +150,13 @@ export class ConsumerPartition {
     return heldBytes;
   }
 
-  /** Resets the fetch state after `clear`, so that fetching resumes at the application's position. */
+  /** Resets the fetch state after `clear`, so that fetching resumes after the remaining batches. */
   rewound(): void {
     // The error applied to the old fetch position.
     this.refused = undefined;
-    this.epoch = this.takenEpoch;
+    const last = this.#chunks.at(-1);
+    const batchAt = last === undefined ? -1 : lastBatchIn(last.bytes, last.at);
+    this.epoch = last === undefined || batchAt < 0 ? this.takenEpoch : batchLeaderEpoch(last.bytes, batchAt);
   }
 
   /** The topic was replaced by another one of the same name. Returns the last position in the new topic, if there is one. */

@@ -59,6 +59,9 @@ export interface FetcherOptions {
 /** A broker rejects a partition immediately, so it counts as accepted after this time. */
 const REFUSAL_MS = 1_000;
 
+/** A partition whose handler takes longer than this leaves the prefetch window to the other partitions. */
+const SLOW_HANDLER_MS = 1_000;
+
 /** A complete, validated batch. */
 export interface TakenBatch {
   readonly partition: ConsumerPartition;
@@ -200,6 +203,10 @@ export class Fetcher {
    */
   take(withSkipped = false): TakenBatch | undefined {
     for (const partition of this.#ready) {
+      if (partition.inProcess && partition.blockedSinceMs === undefined) {
+        partition.blockedSinceMs = this.#options.clock.monotonicMs();
+        this.#timer.setAt(partition.blockedSinceMs + SLOW_HANDLER_MS);
+      }
       if (partition.withheld || partition.inProcess) continue;
       const taken = this.#takeFrom(partition, withSkipped);
       if (taken !== undefined) return taken;
@@ -234,6 +241,7 @@ export class Fetcher {
         // Rotate the partitions after each chunk.
         this.#ready.delete(partition);
         if (partition.chunk !== undefined) this.#ready.add(partition);
+        else if (partition.isDraining) this.schedule();
       }
       const isAborted = filter?.isAborted(bytes, at) === true;
       const fromOffset = partition.position;
@@ -286,6 +294,9 @@ export class Fetcher {
       partition.detach();
       return;
     }
+    if (partition.blockedSinceMs !== undefined) this.#drainIfSlow(partition, partition.blockedSinceMs, now);
+    partition.isDraining &&= partition.chunk !== undefined;
+    if (partition.isDraining) return;
     const learnedAt = this.#options.metadata.learnedAt(partition.topic, partition.partition);
     const pausedUntilMs = partition.pause.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
@@ -323,6 +334,23 @@ export class Fetcher {
       return;
     }
     this.#fetch(partition, leader, info.leaderEpoch, now);
+  }
+
+  /** The partitions of a broker share its window, so the batches that wait for one slow handler would stop all of them. */
+  #drainIfSlow(partition: ConsumerPartition, blockedSinceMs: number, now: number): void {
+    const { connection } = partition;
+    if (connection === undefined) return;
+    if (now < blockedSinceMs + SLOW_HANDLER_MS) {
+      this.#timer.setAt(blockedSinceMs + SLOW_HANDLER_MS);
+      return;
+    }
+    const isWaiting = (other: ConsumerPartition): boolean =>
+      other.connection === connection && other.chunk === undefined && other !== partition;
+    if (partition.chunk === undefined || ![...this.#partitions.values()].some(isWaiting)) return;
+    partition.detach();
+    partition.isDraining = true;
+    this.#options.metrics.prefetchedBytes -= partition.clear(1);
+    partition.rewound();
   }
 
   /** The topic was deleted and recreated. Records of the new topic must not continue the old topic's offsets. */
