@@ -12,6 +12,8 @@ export interface CommittedOffset {
   readonly metadata: string;
   /** Start of the `offsets.retention.minutes` period. A refresh updates it. */
   readonly commitTimestampMs: TimestampMs;
+  /** Replaces the retention period. Only set if the commit had a retention time. */
+  readonly expireTimestampMs?: TimestampMs;
   /** Id of the topic that the offset belongs to. Missing in records of older versions. */
   readonly topicId?: TopicId | undefined;
   /** The group has read a deleted topic with the same name. Only set for partition 0 (`recreated-topics.ts`). */

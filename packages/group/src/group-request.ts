@@ -78,6 +78,8 @@ export interface CommitOffsetsRequest extends Asked<'commitOffsets'> {
   readonly memberId: MemberId;
   readonly instanceId: InstanceId | undefined;
   readonly offsets: readonly OffsetToCommit[];
+  /** Replaces `offsets.retention.minutes` for these offsets, and counts from the commit. */
+  readonly retentionMs?: number | undefined;
   /** The offsets become visible when this producer's transaction commits. */
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 }

@@ -44,6 +44,11 @@ const TOPIC_ID_TAG = 0;
 const TOPIC_ID_BYTES = 16;
 /** Not in Kafka, which ignores unknown tags. The value is empty. */
 const RECREATED_TAG = 10_000;
+/**
+ * The expiry time. Kafka uses value version 1 for it, which has no topic ID. Earlier versions of Tidemark ignore the tag and apply
+ * `offsets.retention.minutes`, as they do to every commit, so it needs no level of `metadata.version`.
+ */
+const EXPIRY_TAG = 10_001;
 
 export function encodeGroupRecord(record: GroupRecord): EncodedRecord {
   if (isConsumerRecord(record)) {
@@ -79,19 +84,24 @@ function encodePending(record: PendingOffsetRecord, key: KafkaWriter): EncodedRe
 }
 
 function encodeOffset(value: CommittedOffset): Uint8Array {
-  const { offset, leaderEpoch, metadata, commitTimestampMs, topicId, isRecreated } = value;
+  const { offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs, topicId, isRecreated } = value;
+  const fields: [tag: number, value: Uint8Array][] = [];
+  if (topicId !== undefined) fields.push([TOPIC_ID_TAG, topicIdToBytes(topicId)]);
+  if (topicId !== undefined && isRecreated === true) fields.push([RECREATED_TAG, new Uint8Array(0)]);
+  if (expireTimestampMs !== undefined) {
+    const expiry = new KafkaWriter();
+    expiry.int64(expireTimestampMs);
+    fields.push([EXPIRY_TAG, expiry.finish()]);
+  }
+  const isTagged = fields.length > 0;
   const writer = new KafkaWriter();
-  writer.int16(topicId === undefined ? VALUE_VERSION : TAGGED_VALUE_VERSION);
+  writer.int16(isTagged ? TAGGED_VALUE_VERSION : VALUE_VERSION);
   writer.int64(offset);
   writer.int32(leaderEpoch);
-  if (topicId === undefined) writer.string(metadata);
-  else writer.compactString(metadata);
+  if (isTagged) writer.compactString(metadata);
+  else writer.string(metadata);
   writer.int64(commitTimestampMs);
-  if (topicId !== undefined) {
-    const fields: [tag: number, value: Uint8Array][] = [[TOPIC_ID_TAG, topicIdToBytes(topicId)]];
-    if (isRecreated === true) fields.push([RECREATED_TAG, new Uint8Array(0)]);
-    writer.taggedFields(fields);
-  }
+  if (isTagged) writer.taggedFields(fields);
   return writer.finish();
 }
 
@@ -185,11 +195,17 @@ function decodeOffset(reader: KafkaReader, version: number): CommittedOffset {
   const leaderEpoch = version >= 3 ? reader.int32() : -1;
   const metadata = version >= 4 ? reader.compactString() : reader.string();
   const commitTimestampMs = reader.int64();
-  // Only version 1 has its own expiry time. It is ignored in favor of the retention period.
-  if (version === 1) reader.int64();
-  const value = { offset, leaderEpoch, metadata, commitTimestampMs };
-  if (version < 4) return value;
-  const fields = reader.taggedFields();
+  const fields = version >= 4 ? reader.taggedFields() : new Map<number, Uint8Array>();
+  const expiry = fields.get(EXPIRY_TAG);
+  const expireTimestampMs =
+    version === 1 ? reader.int64() : expiry === undefined ? -1 : new KafkaReader(expiry).int64();
+  const value = {
+    offset,
+    leaderEpoch,
+    metadata,
+    commitTimestampMs,
+    ...(expireTimestampMs < 0 ? {} : { expireTimestampMs }),
+  };
   const topicId = decodeTopicId(fields.get(TOPIC_ID_TAG));
   if (topicId === undefined) return value;
   return fields.has(RECREATED_TAG) ? { ...value, topicId, isRecreated: true } : { ...value, topicId };

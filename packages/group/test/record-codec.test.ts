@@ -168,18 +168,20 @@ describe('records of __consumer_offsets', () => {
   it('are decoded from earlier versions', () => {
     const key = unhex('0000 0001 67 0001 74 00000000');
     const offset = (value: string): unknown => decodeGroupRecord(key, unhex(value));
-    const expected = (leaderEpoch: number): unknown => ({
+    const expected = (leaderEpoch: number, expiry: object = {}): unknown => ({
       ok: true,
       record: {
         type: 'offset',
         groupId,
         topic: 't',
         partition: 0,
-        value: { offset: 9, leaderEpoch, metadata: '', commitTimestampMs: 8 },
+        value: { offset: 9, leaderEpoch, metadata: '', commitTimestampMs: 8, ...expiry },
       },
     });
     expect(offset('0000 0000000000000009 0000 0000000000000008')).deep.equals(expected(-1));
-    expect(offset('0001 0000000000000009 0000 0000000000000008 0000000000000010')).deep.equals(expected(-1));
+    expect(offset('0001 0000000000000009 0000 0000000000000008 0000000000000010')).deep.equals(
+      expected(-1, { expireTimestampMs: 16 }),
+    );
     expect(offset('0002 0000000000000009 0000 0000000000000008')).deep.equals(expected(-1));
     const old = decodeGroupRecord(
       unhex('0002 0001 67'),

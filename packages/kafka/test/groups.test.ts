@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { errorTable } from '@tidemark/core';
-import { rangeAssignor, assignorMembers, type MemberId } from '@tidemark/group';
+import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
 import { adminService, clusterService } from '@tidemark/rpc';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/messages/index.ts';
@@ -242,6 +242,30 @@ describe('consumer groups over the Kafka protocol', () => {
       const fetched = await one.ask(messages.offsetFetch, { groupId: 'reset', topics: null });
       expect(fetched.topics![0]!.partitions[0]!.committedOffset).to.equal(offset);
     }
+  });
+
+  it('stores the retention time of a commit, which only old versions have', async () => {
+    const one = await member(2, 'monthly');
+    const partitions = [
+      { partitionIndex: 0, committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: null },
+    ];
+    const keptFor = async (retentionTimeMs: number): Promise<number | undefined> => {
+      for (;;) {
+        const { topics } = await one.ask(messages.offsetCommit, {
+          groupId: 'monthly',
+          memberId: '',
+          generationIdOrMemberEpoch: -1,
+          retentionTimeMs,
+          topics: [{ name: 'orders', topicId: '', partitions }],
+        });
+        if (!isLoading(topics[0]!.partitions[0]!.errorCode)) break;
+      }
+      const fetched = context.groups.fetchOffsets('monthly' as GroupId, undefined);
+      if (!fetched.ok) throw new Error(fetched.message);
+      const { commitTimestampMs, expireTimestampMs } = fetched.offsets[0]!.committed!;
+      return expireTimestampMs && expireTimestampMs - commitTimestampMs;
+    };
+    expect([await keptFor(2_592_000_000), await keptFor(-1)]).to.deep.equal([2_592_000_000, undefined]);
   });
 
   it('starts a group at offset 0 of a recreated topic', async () => {

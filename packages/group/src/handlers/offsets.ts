@@ -64,12 +64,16 @@ export function commitOffsets(
 
 /** Stores the offsets of a commit that the group has accepted. `stored` are the group's offsets so far. */
 export function storeOffsets(
-  { requestId, groupId, producer, offsets }: CommitOffsetsRequest,
+  { requestId, groupId, producer, offsets, retentionMs }: CommitOffsetsRequest,
   stored: Offsets,
   pending: PendingOffsets,
   context: GroupContext,
 ): void {
   const { time, settings } = context;
+  const expiry =
+    retentionMs === undefined
+      ? {}
+      : { expireTimestampMs: Math.max(0, Math.min(time.timestampMs + retentionMs, Number.MAX_SAFE_INTEGER)) };
   const partitions = offsets.map((asked) => {
     const { topic, partition, topicId, offset, leaderEpoch, metadata } = asked;
     const wrong = checkOffset(asked, settings);
@@ -78,6 +82,7 @@ export function storeOffsets(
     const isRecreated = partition === 0 && hasReadPredecessor(stored, asked);
     const value = {
       ...{ offset, leaderEpoch, metadata, commitTimestampMs, topicId },
+      ...expiry,
       ...(isRecreated ? { isRecreated } : {}),
     };
     if (producer === undefined) {
@@ -156,8 +161,8 @@ export function groupTombstones(groupId: GroupId, offsets: Offsets): readonly Gr
 /**
  * Tombstones for offsets older than `offsets.retention.minutes` (KIP-211). For an empty group, the period starts when it became empty or
  * at the commit, whichever is later. For topics without subscribers, and groups that never had members, it starts at the commit. Offsets
- * of subscribed topics do not expire, and nothing expires during a rebalance. An empty group without offsets is removed too. Returns at
- * most `maxRecords` offsets at once.
+ * of subscribed topics do not expire, and nothing expires during a rebalance. An empty group without offsets is removed too. An offset
+ * with its own retention time expires when that ends instead. Returns at most `maxRecords` offsets at once.
  */
 export function expiredRecords(
   group: OffsetsOwner,
@@ -172,12 +177,20 @@ export function expiredRecords(
   const isReadable = protocolType === CONSUMER_PROTOCOL_TYPE && state === 'Stable';
   if (!isEmpty && !isReadable) return [];
   const isSubscribed = subscription(group);
-  const expired = offsetTombstones(groupId, offsets, maxRecords, ({ topic }, { commitTimestampMs }) => {
-    const emptySinceMs = isEmpty && !isSimple ? group.stateTimestampMs : -1;
-    // A commit from a non-member after the group became empty restarts the period.
-    const sinceMs = Math.max(emptySinceMs, commitTimestampMs);
-    return !isSubscribed(topic) && time.timestampMs - sinceMs >= settings.offsetsRetentionMs;
-  });
+  const expired = offsetTombstones(
+    groupId,
+    offsets,
+    maxRecords,
+    ({ topic }, { commitTimestampMs, expireTimestampMs }) => {
+      const emptySinceMs = isEmpty && !isSimple ? group.stateTimestampMs : -1;
+      // A commit from a non-member after the group became empty restarts the period.
+      const sinceMs = Math.max(emptySinceMs, commitTimestampMs);
+      return (
+        !isSubscribed(topic) &&
+        time.timestampMs >= (expireTimestampMs ?? sinceMs + settings.offsetsRetentionMs)
+      );
+    },
+  );
   if (expired.length >= maxRecords) return expired;
   const isGone = isEmpty && expired.length === offsets.size;
   return isGone ? [...expired, { type: 'group', groupId, value: undefined }] : expired;

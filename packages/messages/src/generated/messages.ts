@@ -331,6 +331,8 @@ export interface CommitOffsetsRequest {
   'memberId'?: (string);
   'groupInstanceId'?: (string);
   'offsets'?: (OffsetToCommit)[];
+  'retentionMs'?: (number);
+  '_retentionMs'?: "retentionMs";
 }
 
 export interface CommitOffsetsRequestOutput {
@@ -339,6 +341,8 @@ export interface CommitOffsetsRequestOutput {
   'memberId': (string);
   'groupInstanceId': (string);
   'offsets': (OffsetToCommitOutput)[];
+  'retentionMs'?: (number);
+  '_retentionMs'?: "retentionMs";
 }
 
 export interface CommitOffsetsResponse {

@@ -26,6 +26,7 @@ export const commitOffsets = defineRequest({
       memberId: memberIdOf(request.memberId),
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
+      retentionMs: request.retentionMs,
       offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
         topic,
         topicId: topicIdOf(topicId),

@@ -1,4 +1,4 @@
-// OffsetCommit. Topics are identified by ID from version 10 on, before by name. `retentionTimeMs` is ignored, as in Kafka since KIP-211.
+// OffsetCommit. Topics are identified by ID from version 10 on, before by name. Only versions up to 4 have a retention time (KIP-211).
 
 import { requests } from '@tidemark/api';
 import { errorTable, TidemarkError } from '@tidemark/core';
@@ -6,6 +6,8 @@ import { errorDetail, type CommitOffsetsResponse } from '@tidemark/messages';
 import { offsetCommit } from '../../messages/offset-commit.ts';
 import { serve } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
+
+const DEFAULT_RETENTION = -1;
 
 /** Clients of versions before 9 do not expect GROUP_ID_NOT_FOUND (KIP-848). */
 function errorIn({ error = null }: CommitOffsetsResponse, version: number) {
@@ -16,7 +18,7 @@ function errorIn({ error = null }: CommitOffsetsResponse, version: number) {
 export const offsetCommitHandler = serve(offsetCommit, {
   async handle(
     { run, version, context, caller },
-    { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, topics },
+    { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, retentionTimeMs, topics },
   ) {
     // These versions cannot report STALE_MEMBER_EPOCH.
     const isTooOld = version < 9 && context.groups.hasEpoch(groupId, memberId);
@@ -31,6 +33,7 @@ export const offsetCommitHandler = serve(offsetCommit, {
       generationId: generationIdOrMemberEpoch,
       memberId,
       groupInstanceId: groupInstanceId ?? '',
+      ...(retentionTimeMs === DEFAULT_RETENTION ? {} : { retentionMs: retentionTimeMs }),
       offsets: topics.flatMap(({ name, topicId, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
           ...{ topic: name, topicId, partition: partitionIndex },
