@@ -52,3 +52,4 @@ export {
 export { anomalyNames, type AnomalyName, type HistoryReport, type Loss } from './history/anomaly.ts';
 export { HistoryChecker, type HistoryRules } from './history/history-checker.ts';
 export { historyLine, parseHistoryLine, tell, type HistoryEvent } from './history/history-event.ts';
+export { fileDamages, type FileDamage } from './ports/file-damage.ts';

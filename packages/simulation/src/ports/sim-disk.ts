@@ -19,6 +19,7 @@ import {
   type InjectedFault,
   type StepObserver,
 } from './disk-step.ts';
+import { damaged, type FileDamage } from './file-damage.ts';
 import { PAGE_BYTES } from './paged-bytes.ts';
 import { DEFAULT_WALL_MS, type SimTime } from './sim-clock.ts';
 import { SimDiskFile, type DiskSteps } from './sim-disk-file.ts';
@@ -156,6 +157,19 @@ export class SimDisk implements Disk {
     };
     walk(this.#root, '');
     return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  /** Durably replaces the content of a file, or removes it, as a defect or an operator could while no process uses the disk. */
+  damage(path: string, damage: FileDamage): void {
+    const { parent, name } = this.#place(path, 'damage');
+    const old = parent.written.get(name);
+    if (old?.kind !== 'file') throw absent(path);
+    const bytes = damaged(old.written.toBytes(), damage);
+    const node = bytes === undefined ? undefined : FileNode.with(bytes, old.modifiedMs);
+    this.#change([{ directory: parent, name, node }]);
+    this.#commitNames(parent, this.#order);
+    this.#unlinked(old);
+    this.#usedBytes += node?.written.allocatedBytes ?? 0;
   }
 
   async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {

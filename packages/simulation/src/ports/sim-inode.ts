@@ -19,6 +19,15 @@ export class FileNode {
   /** Survives a crash, because file systems write it together with the size. */
   modifiedMs = 0;
 
+  /** A file whose content is durable. */
+  static with(bytes: Uint8Array, modifiedMs: number): FileNode {
+    const node = new FileNode();
+    node.written.write(bytes, 0);
+    node.durable = node.written.clone();
+    node.modifiedMs = modifiedMs;
+    return node;
+  }
+
   /** Makes all changes before `order` durable. */
   commit(order: number): void {
     const { unsynced } = this;
