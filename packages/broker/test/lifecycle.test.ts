@@ -115,17 +115,17 @@ describe('broker lifecycle', () => {
     }
   });
 
-  it('deletes leftover folders of deleted topics at startup', async () => {
+  it('keeps folders that it has not created', async () => {
     const first = await TestBroker.start();
     await first.createTopic('live');
     await first.stop(true);
     const { mkdirSync } = await import('node:fs');
-    mkdirSync(join(first.folder, 'dead-0'));
+    mkdirSync(join(first.folder, 'backup-0'));
     const second = await TestBroker.start({}, first.folder);
     try {
       const names = readdirSync(first.folder);
       expect(names).to.include('live-0');
-      expect(names).to.not.include('dead-0');
+      expect(names).to.include('backup-0');
     } finally {
       await second.stop();
     }

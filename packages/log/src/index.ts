@@ -12,8 +12,10 @@ export {
   MAX_BATCH_BYTES as MAX_APPEND_BATCH_BYTES,
   type LogConfig,
 } from './log-config.ts';
-export { DISK_FULL_MESSAGE, saysDiskFull, saysRefused } from './disk/disk-failure.ts';
-export { LogFolder, type HostedPartition, type LogFolderOptions } from './log-folder.ts';
+export { DISK_FULL_MESSAGE, saysDataLost, saysDiskFull, saysRefused } from './disk/disk-failure.ts';
+export { LogFolder, type LogFolderOptions } from './log-folder.ts';
+export type { HostedPartition } from './partition-directories.ts';
+export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 export type { CommittedBatches, CommittedResult } from './read/committed-reader.ts';
 export type { ReadBatches, ReadOptions, ReadResult } from './read/log-reader.ts';
 export { PartitionLog } from './partition-log.ts';

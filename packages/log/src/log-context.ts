@@ -6,6 +6,7 @@ import { type Clock, type Disk, failure, type Failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { LogConfig } from './log-config.ts';
 import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
+import type { ManifestFile } from './recovery/manifest.ts';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { Purges } from './compaction/purges.ts';
 import type { OpenFiles } from './disk/open-files.ts';
@@ -92,6 +93,7 @@ export interface LogState {
   flushedOffset: number;
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
+  readonly manifest: ManifestFile;
   readonly tail: TailCache;
   readonly purges: Purges;
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */

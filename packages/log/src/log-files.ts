@@ -1,6 +1,7 @@
-// Writes the partition's files besides the log itself in the background: leader epochs, indexes and producer snapshots. Contract:
+// Writes the partition's files besides the log itself in the background: leader epochs, indexes, producer snapshots and the manifest. Contract:
 // `checkpoint` persists everything that recovery needs to start at the given offset: log, indexes, epochs and producer state.
 
+import { invariant } from '@tidemark/core';
 import { replaceFile } from './disk/atomic-file.ts';
 import { encodeEpochCheckpoint } from './disk/checkpoint-file.ts';
 import type { RollSnapshot } from './append/commit-queue.ts';
@@ -41,15 +42,24 @@ export class LogFiles {
 
   /** Writes the indexes and snapshots of rolled and synced segments, then releases their memory and file handles. */
   async finishRolled(): Promise<void> {
+    await this.#finishRolled();
+    await this.#state.manifest.save(this.#state);
+  }
+
+  /** Call this after the log start offset has moved, or the manifest was withdrawn. On a full disk, the next checkpoint saves it. */
+  async saveManifest(): Promise<void> {
+    await this.attempt('The manifest', () => this.#state.manifest.save(this.#state));
+  }
+
+  async #finishRolled(): Promise<void> {
     const { segments, flushedOffset, nextOffset } = this.#state;
     const { disk } = this.#context;
     for (const [index, segment] of segments.all().entries()) {
       const endOffset = segments.endOffsetOf(index, nextOffset);
       // Strictly below: a failed write can still revert the roll of an empty segment.
       if (segment === segments.active || endOffset >= flushedOffset) break;
-      if (segment.indexes === undefined) continue;
-      await segment.indexes.persist(disk, segment.directory, endOffset);
-      await segment.aborted.persist(disk, endOffset);
+      if (!hasUnsaved(segment)) continue;
+      await this.#persist(segment, endOffset, true);
       await this.#letGo(segment);
     }
     const due = this.#rollSnapshots.filter(({ offset }) => offset <= flushedOffset);
@@ -65,17 +75,18 @@ export class LogFiles {
    */
   async checkpoint(offset: number, snapshot: Uint8Array): Promise<void> {
     const { disk } = this.#context;
-    const { segments, directory } = this.#state;
+    const { name, segments, directory, flushedOffset } = this.#state;
+    invariant(offset <= flushedOffset, 'a checkpoint is synced', { name, offset, flushedOffset });
     // Without a segment file, recovery creates a new log and ignores other files.
     if (segments.count === 1 && !segments.active.isCreated) return;
-    await this.finishRolled();
+    await this.#finishRolled();
     for (const [index, segment] of segments.all().entries()) {
-      if (segment.indexes === undefined || !segment.isCreated) continue;
-      const endOffset = Math.min(offset, segments.endOffsetOf(index, offset));
-      await segment.indexes.persist(disk, directory, endOffset);
-      await segment.aborted.persist(disk, endOffset);
+      if (!hasUnsaved(segment) || !segment.isCreated || segment.baseOffset > offset) continue;
+      const endOffset = segments.endOffsetOf(index, Infinity);
+      await this.#persist(segment, Math.min(offset, endOffset), endOffset <= offset);
     }
     await this.saveEpochs();
+    await this.#state.manifest.save(this.#state);
     if (offset === this.#snapshotOffset) return;
     await writeSnapshot(disk, directory, offset, snapshot);
     this.#snapshotOffset = offset;
@@ -130,6 +141,22 @@ export class LogFiles {
     }
   }
 
+  /** Writes the index entries below `endOffset`. `isComplete`: the segment has rolled there. */
+  async #persist(segment: Segment, endOffset: number, isComplete: boolean): Promise<void> {
+    const { disk } = this.#context;
+    const { baseOffset, directory } = segment;
+    const sizeBytes = isComplete ? segment.sizeBytes : undefined;
+    const indexes = await segment.indexes?.persist(disk, directory, endOffset);
+    const aborted = await segment.aborted.persist(disk, endOffset);
+    segment.stored = {
+      baseOffset,
+      endOffset,
+      sizeBytes,
+      indexes: indexes ?? segment.stored?.indexes,
+      aborted,
+    };
+  }
+
   async #letGo(segment: Segment): Promise<void> {
     segment.indexes = undefined;
     segment.aborted.release();
@@ -138,3 +165,6 @@ export class LogFiles {
     await file?.release();
   }
 }
+
+/** Whether the segment has indexes in memory that its files may lack. */
+const hasUnsaved = ({ indexes, aborted }: Segment): boolean => indexes !== undefined || aborted.isRebuilt;

@@ -9,6 +9,7 @@ import {
   type Disk,
   DiskError,
   type Failure,
+  invariant,
   type Offset,
   type Prng,
   TidemarkError,
@@ -24,13 +25,9 @@ import { FolderContext, type FolderEvents, type FolderSettings } from './folder-
 import { isCompacted, type LogConfig } from './log-config.ts';
 import { diskFailure, storageError } from './disk/disk-failure.ts';
 import { PartitionLog } from './partition-log.ts';
-import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
-import {
-  deletedFolderName,
-  isDeletedFolderName,
-  parsePartitionName,
-  type PartitionName,
-} from './partition-name.ts';
+import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
+import { parsePartitionName } from './partition-name.ts';
+import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 import { recoverLog } from './recovery/recovery.ts';
 import { Semaphore } from './semaphore.ts';
 import { writeFully } from './disk/write-fully.ts';
@@ -52,13 +49,6 @@ export interface LogFolderOptions extends FolderSettings, FolderEvents {
   readonly onProgress?: ((name: string, scannedBytes: number) => void) | undefined;
 }
 
-/** A partition with a directory in this folder, open or not. */
-export interface HostedPartition extends PartitionName {
-  readonly name: string;
-  /** Undefined if the metadata file is missing or corrupt. */
-  readonly topicId: TopicId | undefined;
-}
-
 export class LogFolder {
   readonly directory: string;
   /** Marker of the previous run; undefined if it did not end with a successful `close`. */
@@ -66,7 +56,7 @@ export class LogFolder {
   readonly #options: LogFolderOptions;
   readonly #context: FolderContext;
   readonly #lock: DirectoryLock;
-  readonly #hosted = new Map<string, HostedPartition>();
+  readonly #directories: PartitionDirectories;
   readonly #logs = new Map<string, Promise<PartitionLog>>();
   readonly #open = new Map<string, PartitionLog>();
   /**
@@ -95,6 +85,7 @@ export class LogFolder {
     this.#context = new FolderContext(disk, clock, checkpoints, options, options, (cause) => {
       for (const log of this.#open.values()) log.abandon(cause);
     });
+    this.#directories = new PartitionDirectories(this.#context, this.directory, () => this.#deletionId());
   }
 
   /** Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk error. */
@@ -121,7 +112,7 @@ export class LogFolder {
       const damaged: string[] = [];
       const checkpoints = await FolderCheckpoints.load(disk, directory, (path) => {
         damaged.push(path);
-        options.onWarning?.(`${path} cannot be read; the logs are checked from their beginnings.`);
+        options.onWarning?.(`${path} cannot be read; its entries are restored from the logs.`);
       });
       const marker = await takeCleanShutdown(disk, directory);
       folder = new LogFolder(
@@ -130,9 +121,10 @@ export class LogFolder {
         damaged.length > 0 ? undefined : marker,
         checkpoints,
       );
-      await folder.#findPartitions();
-      for (const name of folder.#hosted.keys()) folder.#untouched.add(name);
-      checkpoints.noteUnknown(folder.#hosted.keys());
+      await folder.#directories.load();
+      for (const { name } of folder.listPartitions()) folder.#untouched.add(name);
+      checkpoints.noteUnknown(folder.#untouched);
+      if (folder.offline !== undefined) throw TidemarkError.from(folder.offline);
       return folder;
     } catch (error) {
       await lock.release();
@@ -184,12 +176,17 @@ export class LogFolder {
 
   /** All partitions with a directory in this folder, open or not. */
   listPartitions(): readonly HostedPartition[] {
-    return [...this.#hosted.values()];
+    return this.#directories.existing();
   }
 
-  /** Topic id of the partition's directory; undefined if it does not exist or has no valid metadata file. */
+  /** The partitions whose directory has disappeared. They cannot be opened until `deletePartition` is called. */
+  listMissingPartitions(): readonly HostedPartition[] {
+    return this.#directories.missing();
+  }
+
+  /** Topic id of the partition's directory; undefined if it does not exist or its topic is not known. */
   topicIdOf(name: string): TopicId | undefined {
-    return this.#hosted.get(name)?.topicId;
+    return this.#directories.topicIdOf(name);
   }
 
   /** The log, if it is open. */
@@ -201,7 +198,7 @@ export class LogFolder {
    * Opens the log of `<topic>-<partition>` and creates it if necessary. Concurrent callers get the same log. Rejects with:
    * - INVALID_TOPIC_EXCEPTION if the name is invalid
    * - INCONSISTENT_TOPIC_ID if the directory belongs to another topic
-   * - CORRUPT_MESSAGE if synced data is corrupt, so that the log end cannot be determined
+   * - CORRUPT_MESSAGE if the log has lost synced records, or its whole directory. The call can be repeated after a repair.
    * - KAFKA_STORAGE_ERROR for disk errors. A failed disk takes the folder offline. A full disk and missing permissions
    *   do not, and the call can be repeated.
    */
@@ -216,30 +213,35 @@ export class LogFolder {
 
   /**
    * Closes the log and renames its directory, which is removed after `file.delete.delay.ms`. The name can be reused once this resolves. If
-   * it rejects, the partition is closed but its data still exists.
+   * it rejects, the partition is closed but its data still exists. Resolves with false, and leaves the directory alone, if this folder has
+   * not created it.
    */
-  async deletePartition(name: string): Promise<void> {
+  async deletePartition(name: string): Promise<boolean> {
     // The caller that opened the log gets its error.
     const known = await this.#logs.get(name)?.catch(() => undefined);
     await known?.discard();
     this.#forget(name);
-    if (!this.#hosted.has(name)) return;
-    const { disk } = this.#options;
-    const target = `${this.directory}/${deletedFolderName(name, this.#deletionId())}`;
-    try {
-      await disk.rename(`${this.directory}/${name}`, target);
-      // Drop cached file handles, so that the next log of this name does not use the old files.
-      await this.#context.files.forgetIn(`${this.directory}/${name}`);
-      await disk.syncDirectory(this.directory);
-    } catch (error) {
-      if (error instanceof DiskError) this.#context.judge(error);
-      throw storageError(error);
-    }
-    this.#hosted.delete(name);
+    const directories = this.#directories;
+    return this.#turns.run(async () => {
+      const exists = directories.has(name);
+      if (exists && !(await this.#judged(directories.isOwn(name)))) return false;
+      const target = exists ? await this.#judged(directories.rename(name, 'delete')) : undefined;
+      this.#untouched.delete(name);
+      await directories.forget(name);
+      if (target !== undefined) this.#removeLater(target, known?.config.fileDeleteDelayMs ?? 0);
+      return true;
+    });
+  }
+
+  /**
+   * Renames the directory of a log that is not open to `<name>.<id>-stray`, which is never deleted. If it was the partition's own directory,
+   * the partition is missing afterwards.
+   */
+  async setAside(name: string): Promise<void> {
+    invariant(!this.#logs.has(name), 'a directory that is set aside is not open', { name });
+    const isThere = (await this.#judged(this.#options.disk.stat(`${this.directory}/${name}`))) !== undefined;
+    if (isThere) await this.#judged(this.#directories.rename(name, 'stray'));
     this.#untouched.delete(name);
-    this.#context.checkpoints.forget(name);
-    await this.#saveCheckpoints();
-    this.#removeLater(target, known?.config.fileDeleteDelayMs ?? 0);
   }
 
   /** The last saved high watermark of the partition. */
@@ -250,7 +252,11 @@ export class LogFolder {
   /** Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map. */
   async saveHighWatermarks(highWatermarks: ReadonlyMap<string, Offset>): Promise<void> {
     const saved = this.#context.checkpoints.highWatermarks;
-    for (const [name, offset] of highWatermarks) if (this.#hosted.has(name)) saved.set(name, offset);
+    for (const [name, offset] of highWatermarks) {
+      const log = this.#open.get(name);
+      // Recovery expects the records below the saved offset, so it must not be raised again while a truncation removes them.
+      if (log?.isTruncating === false) saved.set(name, Math.min(offset, log.logEndOffset));
+    }
     await this.#context.attempt('The high watermarks', () => saved.save());
   }
 
@@ -336,34 +342,52 @@ export class LogFolder {
   }
 
   async #openPartition(name: string, topicId: TopicId, config: LogConfig): Promise<PartitionLog> {
-    const parsed = parsePartitionName(name);
-    if (parsed === undefined) {
+    if (parsePartitionName(name) === undefined) {
       throw new TidemarkError('INVALID_TOPIC_EXCEPTION', `"${name}" is not <topic>-<partition>.`);
     }
     if (this.#isClosed) throw new TidemarkError('KAFKA_STORAGE_ERROR', 'The log folder is closed.');
     if (this.offline !== undefined) throw TidemarkError.from(this.offline);
     const directory = `${this.directory}/${name}`;
     try {
-      await this.#claim(name, directory, topicId);
-      const { checkpoints } = this.#context;
+      const { checkpoints, disk } = this.#context;
+      const wasClean = this.cleanShutdown !== undefined;
+      const acceptsLoss = await this.#directories.claim(name, topicId, wasClean);
+      if (acceptsLoss) {
+        checkpoints.acceptLoss(name);
+        await checkpoints.save();
+      }
+      const recoveryPoint = checkpoints.recoveryPoints.get(name);
       const recovered = await recoverLog(this.#context, {
         name,
         directory,
         config,
-        isClean: this.cleanShutdown !== undefined && this.#untouched.has(name),
-        recoveryPoint: checkpoints.recoveryPoints.get(name) ?? 0,
-        logStartOffset: checkpoints.logStarts.get(name) ?? 0,
+        isClean: wasClean && this.#untouched.has(name) && recoveryPoint !== undefined,
+        recoveryPoint: recoveryPoint ?? 0,
+        logStartOffset: checkpoints.logStarts.get(name),
+        acknowledgedOffset: config.flushPolicy === 'ack' ? (this.savedHighWatermark(name) ?? 0) : 0,
+        acceptsLoss,
         cleanedEndOffset: checkpoints.cleanedEndOf(name),
         mayHaveGaps: isCompacted(config) || checkpoints.mayBeCleaned(name),
         onProgress: (scannedBytes) => this.#options.onProgress?.(name, scannedBytes),
       });
+      // It may have come from the manifest, which the next truncation withdraws.
+      if (recovered.logStartOffset > 0)
+        await this.#context.attempt('The log start offsets', () => checkpoints.logStarts.save());
+      if (acceptsLoss) {
+        await disk.removeFile(`${directory}/${ACCEPT_LOSS_FILE}`);
+        await disk.syncDirectory(directory);
+        this.#context.warn(
+          `The log ${name} was opened without its lost records and ends at ${recovered.endOffset}.`,
+        );
+      }
       const onClosed = (): void => this.#forget(name);
       const log = new PartitionLog(this.#context, { name, directory, topicId, config, recovered, onClosed });
-      this.#hosted.set(name, { name, ...parsed, topicId });
       this.#open.set(name, log);
       this.#untouched.delete(name);
       return log;
     } catch (error) {
+      // An operator may replace the files before the next attempt.
+      await this.#context.files.forgetIn(directory);
       // Nothing was acknowledged based on this log yet, so an error that affects only this log does not take the folder offline.
       if (error instanceof DiskError && diskFailure(error) !== 'refused') this.#context.judge(error);
       throw storageError(error);
@@ -378,32 +402,13 @@ export class LogFolder {
     if (failed !== undefined) throw storageError(failed.reason);
   }
 
-  /** Creates the partition's directory, or checks that it belongs to the topic. */
-  async #claim(name: string, directory: string, topicId: TopicId): Promise<void> {
-    const { disk } = this.#options;
-    await disk.makeDirectory(directory);
-    const found = await readPartitionMetadata(disk, directory);
-    if (found === undefined) {
-      // Remove checkpoints of a deleted partition with the same name.
-      this.#context.checkpoints.forget(name);
-      await this.#context.checkpoints.save();
-      await writePartitionMetadata(disk, directory, topicId);
-    } else if (found !== topicId) {
-      const message = `The folder ${name} belongs to the topic with id ${found}, not ${topicId}.`;
-      throw new TidemarkError('INCONSISTENT_TOPIC_ID', message);
-    }
-  }
-
-  async #findPartitions(): Promise<void> {
-    const { disk } = this.#options;
-    for (const { name, kind } of await disk.list(this.directory)) {
-      if (kind !== 'directory') continue;
-      const path = `${this.directory}/${name}`;
-      const parsed = parsePartitionName(name);
-      if (parsed !== undefined) {
-        const topicId = await readPartitionMetadata(disk, path);
-        this.#hosted.set(name, { name, ...parsed, topicId });
-      } else if (isDeletedFolderName(name)) await disk.removeTree(path);
+  /** Converts the error of the disk, and takes the folder offline if it has failed. */
+  async #judged<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      if (error instanceof DiskError) this.#context.judge(error);
+      throw storageError(error);
     }
   }
 

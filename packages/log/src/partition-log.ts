@@ -5,6 +5,7 @@
 import {
   failure,
   type Failure,
+  invariant,
   type LeaderEpoch,
   NO_LIMIT,
   type Offset,
@@ -90,7 +91,7 @@ export class PartitionLog {
 
   constructor(context: LogContext, options: PartitionLogOptions) {
     const { name, directory, config, recovered } = options;
-    const { segments, epochs, producers, logStartOffset, endOffset, report } = recovered;
+    const { segments, epochs, producers, manifest, logStartOffset, endOffset, report } = recovered;
     this.name = name;
     this.topicId = options.topicId;
     this.recovery = report;
@@ -98,7 +99,7 @@ export class PartitionLog {
     this.#onClosed = options.onClosed;
     const tail = new TailCache(context.tailBudget);
     const ends = { nextOffset: endOffset, writtenOffset: endOffset, flushedOffset: endOffset };
-    const log = { name, directory, config, segments, epochs, producers, tail, logStartOffset };
+    const log = { name, directory, config, segments, epochs, producers, manifest, tail, logStartOffset };
     const state: LogState = {
       ...log,
       ...ends,
@@ -123,7 +124,7 @@ export class PartitionLog {
     this.#reader = new LogReader(context, state);
     this.#committedReader = new CommittedReader(context, state, this.#reader);
     this.#times = new TimeLookup(context, state);
-    this.#retention = new LogRetention(context, state, this.#times);
+    this.#retention = new LogRetention(context, state, this.#times, this.#files);
     const host = {
       isClosed: (): boolean => this.#admission.isClosed || this.#admission.isTruncating,
       exclusively: <T>(work: () => Promise<T>): Promise<T> => this.#maintain(work),
@@ -228,6 +229,11 @@ export class PartitionLog {
   /** Whether the log end is stable: no write is queued, and no truncation is in progress or queued. */
   get isQuiet(): boolean {
     return this.#queue.isEmpty && !this.#admission.isTruncating;
+  }
+
+  /** Whether a truncation is in progress or queued. */
+  get isTruncating(): boolean {
+    return this.#admission.isTruncating;
   }
 
   /** Resolves once the log is quiet, provided that nothing is appended or truncated in the meantime. */
@@ -603,6 +609,7 @@ export class PartitionLog {
         this.#admission.cuts -= 1;
       }
       await this.#files.attempt('The leader epochs', () => this.#files.saveEpochs());
+      await this.#files.saveManifest();
       if (this.#state.config.flushPolicy === 'ack') this.#sync.request();
       this.#advance();
       return this.logEndOffset;
@@ -656,7 +663,8 @@ export class PartitionLog {
   }
 
   #advance(): void {
-    const { config, flushedOffset, writtenOffset } = this.#state;
+    const { config, flushedOffset, writtenOffset, nextOffset } = this.#state;
+    invariant(flushedOffset <= writtenOffset && writtenOffset <= nextOffset, 'flushed <= written <= next');
     const end = config.flushPolicy === 'ack' ? flushedOffset : writtenOffset;
     if (end <= this.#acknowledgeable) return;
     this.#acknowledgeable = end;

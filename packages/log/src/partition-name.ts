@@ -23,14 +23,21 @@ export function parsePartitionName(name: string): PartitionName | undefined {
   return { topic, partition: partition as PartitionIndex };
 }
 
-const DELETED_FOLDER = /^.{1,200}\.[0-9a-z]+-delete$/;
+/** A renamed directory keeps this much of its name, so that it stays a valid file name. */
+const KEPT_NAME_BYTES = 200;
+const DELETED_FOLDER = /^(.{1,200})\.[0-9a-z]{5,}-delete$/;
 
-/** The name of a deleted partition's directory, shortened to stay a valid file name. */
-export function deletedFolderName(name: string, id: string): string {
-  const suffix = `.${id}-delete`;
-  return name.slice(0, 200) + suffix;
+/** The new name of a directory, with Kafka's suffixes: `delete` if it is about to be removed, `stray` if it is kept. */
+export function renamedFolderName(name: string, id: string, kind: 'delete' | 'stray'): string {
+  return `${name.slice(0, KEPT_NAME_BYTES)}.${id.padStart(5, '0')}-${kind}`;
 }
 
 export function isDeletedFolderName(name: string): boolean {
-  return DELETED_FOLDER.test(name);
+  const kept = DELETED_FOLDER.exec(name)?.[1];
+  return kept !== undefined && (kept.length === KEPT_NAME_BYTES || parsePartitionName(kept) !== undefined);
+}
+
+/** Whether the directory of the partition `name` could have been renamed to `deletedName`. */
+export function isRenamedFrom(deletedName: string, name: string): boolean {
+  return DELETED_FOLDER.exec(deletedName)?.[1] === name.slice(0, KEPT_NAME_BYTES);
 }

@@ -177,7 +177,7 @@ const crashStep = fc
   .map(([mode, seed]): Step => async (story) => {
     await quiet(story);
     await story.open(story.world.disk.crash(mode, new SimPrng(seed)));
-    expect(story.log.recovery.lostOffsets + story.log.recovery.damagedBatches).to.equal(0);
+    expect(story.log.recovery.damagedBatches).to.equal(0);
   });
 
 const step: fc.Arbitrary<Step> = fc.oneof(

@@ -222,7 +222,7 @@ async function meet(
   if (failure !== undefined) {
     const again = await open(failure.disk, policy, new Map());
     await check(failure.promised, again.log, `${where}, the power failed at ${failsAt}`);
-    expect(again.log.recovery, where).to.include({ lostOffsets: 0, damagedBatches: 0 });
+    expect(again.log.recovery, where).to.include({ damagedBatches: 0 });
     await again.world.folder.close();
   }
   if (!told.isClosed || told.isDeleted) {

@@ -18,6 +18,7 @@ const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
 
 const FIRST = `data/${NAME}/00000000000000000000.log`;
+const MANIFEST = `data/${NAME}/manifest.tmp`;
 const SIZE = batchOf({ text: '0' }).length;
 
 /** A disk after a power failure with `total` records, the first `checked` of them below the recovery point. */
@@ -103,6 +104,8 @@ describe('recovery after an unclean shutdown', () => {
   it('removes the segments after a gap above the recovery point', async () => {
     const disk = await crashed(5, 60);
     const logs = [...disk.contents().keys()].filter((path) => path.endsWith('.log'));
+    // Nothing says that these segments were synced.
+    await disk.removeFile(MANIFEST);
     await disk.removeFile(logs[2]!);
     const { world, log } = await reopened(disk);
     const base = Number(/(\d{20})\.log$/.exec(logs[2]!)![1]);
@@ -154,18 +157,16 @@ describe('recovery after an unclean shutdown', () => {
       refused = error;
     }
     expect(refused).to.be.instanceOf(TidemarkError).and.to.include({ error: 'CORRUPT_MESSAGE' });
-    expect((refused as TidemarkError).message).to.contain('restore the file');
+    expect((refused as TidemarkError).message).to.contain('everything below offset 30 was synced');
     await world.folder.close();
   });
 
-  it('reports a log that ends below the recovery point', async () => {
+  it('refuses to open a log that ends below the recovery point', async () => {
     const disk = await crashed(30);
     const { path, bytes } = lastLog(disk);
     await cut(disk, path, bytes.length - SIZE);
-    const { world, log } = await reopened(disk);
-    expect(log.recovery.lostOffsets).to.equal(1);
-    expect(world.warnings.join()).to.contain('synced offsets are missing');
-    await world.folder.close();
+    const error = await reopened(disk).catch((cause: unknown) => cause);
+    expect(String(error)).to.contain('lacks the offsets from 29 to 29, which were synced');
   });
 
   const indexDamages: [string, (disk: SimDisk, path: string) => Promise<void>][] = [
@@ -216,7 +217,7 @@ describe('recovery after an unclean shutdown', () => {
   });
 });
 
-describe('a log with missing segments below the recovery point', () => {
+describe('a log without a manifest that has a gap below the recovery point', () => {
   const holed = async (config: LogConfig): Promise<SimDisk> => {
     const world = await openFolder();
     const log = await openLog(world, config);
@@ -229,6 +230,7 @@ describe('a log with missing segments below the recovery point', () => {
     for (const path of logs) {
       for (const kind of ['.log', '.index', '.timeindex']) await disk.removeFile(path.replace('.log', kind));
     }
+    await disk.removeFile(MANIFEST);
     await disk.syncDirectory(`data/${NAME}`);
     return disk;
   };
@@ -241,9 +243,7 @@ describe('a log with missing segments below the recovery point', () => {
     expect(refused).to.be.instanceOf(TidemarkError);
     const { error, message } = refused as TidemarkError;
     expect(error).to.equal('CORRUPT_MESSAGE');
-    expect(message).to.match(
-      /lacks the offsets from 22 to 54.*Nothing was changed\. Restore the files, or remove the folder/,
-    );
+    expect(message).to.contain('lacks the offsets from 22 to 54');
     expect([...disk.contents()].filter(([path]) => path.startsWith(`data/${NAME}/`))).to.deep.equal(before);
     expect(world.offline).to.deep.equal([]);
     await world.folder.close();

@@ -1,6 +1,6 @@
 // Follows the metadata image: opens the logs of the partitions assigned to this node, updates their settings, deletes the logs of deleted
 // or reassigned partitions, and looks up partitions for requests. Work on one directory runs sequentially, so that a topic that is deleted
-// and created again never uses the old topic's log.
+// and created again never uses the old topic's log. A log that has lost records is copied again once other replicas have taken over.
 
 import {
   type BrokerId,
@@ -14,7 +14,14 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { MetadataImage, PartitionImage, TopicImage } from '@tidemark/controller';
-import { saysDiskFull, saysRefused, type LogFolder } from '@tidemark/log';
+import {
+  ACCEPT_LOSS_FILE,
+  saysDataLost,
+  saysDiskFull,
+  saysRefused,
+  type LogFolder,
+  type PartitionLog,
+} from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
 import { type LeadershipListener, Partition } from './partition.ts';
 import type { LeadingReplica } from './replica/leading-replica.ts';
@@ -35,6 +42,12 @@ export type RetryWhen = 'roomy' | 'later';
 /** Placeholder for a partition whose log is being opened. */
 class Opening {
   done: Promise<void> = Promise.resolve();
+  /** Why the previous attempt failed. The replica counts as offline until one succeeds. */
+  readonly failure: Failure | undefined;
+
+  constructor(failure: Failure | undefined) {
+    this.failure = failure;
+  }
 }
 
 interface HostedTopic {
@@ -64,6 +77,8 @@ export class HostedPartitions {
   readonly #steps = new Map<string, Promise<void>>();
   /** Failures that are retried: when the disk has room, or periodically if the operating system rejected the operation. */
   readonly #openable = new Map<Failure, RetryWhen>();
+  /** The failures of logs that have lost records. */
+  readonly #damaged = new WeakSet<Failure>();
   #image: MetadataImage;
   /** Whether `#topics` reflects `#image`. */
   #isApplied = false;
@@ -93,20 +108,21 @@ export class HostedPartitions {
   *unopened(): IterableIterator<Unopened> {
     for (const { name, id, partitions } of this.#topics.values()) {
       for (const [index, hosted] of partitions) {
-        if (hosted instanceof Partition || hosted instanceof Opening) continue;
-        yield { topic: name, topicId: id, partition: index as PartitionIndex, failure: hosted };
+        const why = hosted instanceof Opening ? hosted.failure : hosted;
+        if (why === undefined || why instanceof Partition) continue;
+        yield { topic: name, topicId: id, partition: index as PartitionIndex, failure: why };
       }
     }
   }
 
-  /** Retries failed opens: `roomy` for those that failed because the disk was full, `later` for those rejected by the operating system. */
+  /** Retries failed opens: `roomy` for those that failed because the disk was full, `later` for those that an operator can repair. */
   openAgain(when: RetryWhen): void {
     if (this.#closed) return;
     for (const { topicId, partition, failure: why } of [...this.unopened()]) {
       if (this.#openable.get(why) !== when) continue;
       const topic = this.#topics.get(topicId);
       const image = this.#partitionImage(topicId, partition);
-      if (topic !== undefined && image !== undefined) this.#open(topic, image);
+      if (topic !== undefined && image !== undefined) this.#open(topic, image, why);
     }
     for (const [why, retry] of this.#openable) if (retry === when) this.#openable.delete(why);
   }
@@ -167,27 +183,38 @@ export class HostedPartitions {
       }
       if (open instanceof Partition) open.update(partition, settings);
       else if (open === undefined) this.#open(hosted, partition);
+      else if (!(open instanceof Opening) && this.#damaged.has(open) && this.#isReplaceable(partition)) {
+        this.#open(hosted, partition, open);
+      }
     }
   }
 
-  #open(topic: HostedTopic, image: PartitionImage): void {
+  #open(topic: HostedTopic, image: PartitionImage, previous?: Failure): void {
     const name = partitionName(topic.name, image.partition);
-    const opening = new Opening();
+    if (previous !== undefined) this.#openable.delete(previous);
+    const opening = new Opening(previous);
     topic.partitions.set(image.partition, opening);
     opening.done = this.#step(name, () => this.#openLog(topic, image, opening)).catch((cause: unknown) => {
-      const retry = saysDiskFull(cause) ? 'roomy' : saysRefused(cause) ? 'later' : undefined;
+      const retry = saysDiskFull(cause)
+        ? 'roomy'
+        : saysRefused(cause) || saysDataLost(cause)
+          ? 'later'
+          : undefined;
       const said = (cause instanceof TidemarkError ? cause.message : String(cause)).replace(/\.$/, '');
-      const why =
-        retry === 'roomy'
+      const why = saysDataLost(cause)
+        ? `${cause.detail} It is copied again when another replica leads. If there is none, restore the files, or create the file ${name}/${ACCEPT_LOSS_FILE} to continue without the lost records`
+        : retry === 'roomy'
           ? 'the disk is full; the broker tries again when there is free space'
           : retry === 'later'
             ? `${said}. Fix the cause; the broker then tries again automatically`
             : `${said}. Fix the cause and restart the broker`;
       const failed = failure('KAFKA_STORAGE_ERROR', `the log of ${name} could not be opened: ${why}`);
-      this.#options.onError(cause, name);
+      if (failed.message !== previous?.message)
+        this.#options.onError(saysDataLost(cause) ? TidemarkError.from(failed) : cause, name);
       // The partition was moved away in the meantime. It may also have returned and be opening again.
       if (topic.partitions.get(image.partition) !== opening) return;
       topic.partitions.set(image.partition, failed);
+      if (saysDataLost(cause)) this.#damaged.add(failed);
       if (retry !== undefined) this.#openable.set(failed, retry);
     });
   }
@@ -201,9 +228,7 @@ export class HostedPartitions {
     if (!isWanted()) return;
     const { folder, context, codecs, leaderships } = this.#options;
     const name = partitionName(topic.name, image.partition);
-    // An earlier topic with the same name was deleted while the disk was full, and its directory could not be removed.
-    if ((folder.topicIdOf(name) ?? topic.id) !== topic.id) await folder.deletePartition(name);
-    const log = await folder.openPartition(name, topic.id, topic.settings.log);
+    const log = await this.#openOrReplace(topic, image.partition);
     if (!isWanted()) return;
     const { settings } = topic;
     // The settings may have changed while the log was being opened.
@@ -217,6 +242,35 @@ export class HostedPartitions {
     topic.partitions.set(image.partition, partition);
     // The partition's role began before it could be looked up here.
     context.exchange.rolesChanged();
+  }
+
+  async #openOrReplace(topic: HostedTopic, index: PartitionIndex): Promise<PartitionLog> {
+    const { folder, onError } = this.#options;
+    const name = partitionName(topic.name, index);
+    // The directory is that of an earlier topic, which could not be removed because the disk was full, or it was copied here.
+    const isOccupied = (folder.topicIdOf(name) ?? topic.id) !== topic.id;
+    if (isOccupied && !(await folder.deletePartition(name))) await folder.setAside(name);
+    try {
+      return await folder.openPartition(name, topic.id, topic.settings.log);
+    } catch (cause) {
+      const image = this.#partitionImage(topic.id, index);
+      if (!saysDataLost(cause) || image === undefined || !this.#isReplaceable(image)) throw cause;
+      onError(
+        new TidemarkError(cause.error, `${cause.detail} It is copied again from broker ${image.leader}.`),
+        name,
+      );
+    }
+    await folder.setAside(name);
+    await folder.deletePartition(name);
+    return folder.openPartition(name, topic.id, topic.settings.log);
+  }
+
+  /**
+   * Whether the cluster does not count on the records of this replica. That cannot change while its log is closed, because a replica
+   * becomes in sync or eligible only by fetching.
+   */
+  #isReplaceable({ leader, isr, elr }: PartitionImage): boolean {
+    return leader >= 0 && ![leader, ...isr, ...elr].includes(this.#self);
   }
 
   #partitionImage(topicId: TopicId, index: number): PartitionImage | undefined {
@@ -237,7 +291,9 @@ export class HostedPartitions {
   }
 
   #deleteFolder(name: string): void {
-    this.#step(name, () => this.#options.folder.deletePartition(name)).catch((cause: unknown) => {
+    this.#step(name, async () => {
+      await this.#options.folder.deletePartition(name);
+    }).catch((cause: unknown) => {
       this.#options.onError(cause, name);
     });
   }
@@ -285,7 +341,7 @@ export class HostedPartitions {
     if (isFailure(topic)) return topic;
     const hosted = this.#topics.get(topic.id)?.partitions.get(address.partition);
     if (hosted instanceof Partition) return hosted;
-    if (hosted instanceof Opening) return OPENING;
+    if (hosted instanceof Opening) return hosted.failure ?? OPENING;
     if (hosted !== undefined) return hosted;
     const image = topic.partitions[address.partition];
     if (image === undefined) {
@@ -311,7 +367,7 @@ export class HostedPartitions {
     const image = this.#partitionImage(topicId, index);
     if (image === undefined || leaderEpoch > image.leaderEpoch) return 'early';
     const hosted = this.#topics.get(topicId)?.partitions.get(index);
-    if (hosted instanceof Opening) return 'early';
+    if (hosted instanceof Opening) return hosted.failure ?? 'early';
     if (hosted instanceof Partition) return hosted.leading ?? (hosted.isToLead ? 'early' : notLeading(image));
     return hosted ?? notLeading(image);
   }

@@ -22,6 +22,7 @@ import type {
   ReplicaKey,
 } from '@tidemark/raft';
 import type { PeerDirectory, VoterAddress } from './peer-directory.ts';
+import type { HardStateCopy } from './quorum/hard-state-copy.ts';
 
 export interface MetadataNodeOptions {
   readonly self: ReplicaKey;
@@ -43,6 +44,7 @@ export interface MetadataNodeOptions {
   /** The log was created by this start. */
   readonly isLogNew?: boolean | undefined;
   readonly store: KeyValueStore;
+  readonly hardStateCopy?: HardStateCopy | undefined;
   readonly network: Network;
   readonly clock: Clock;
   readonly prng: Prng;

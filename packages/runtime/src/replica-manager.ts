@@ -137,7 +137,7 @@ export interface ReplicaManagerOptions {
 const TICKS_IN_LAG_TIME = 20;
 const MIN_TICK_MS = 10;
 const MAX_TICK_MS = 250;
-/** Interval for retrying logs that the operating system refuses to open, e.g. because of missing permissions. */
+/** Interval for retrying logs that an operator can repair, e.g. because of missing permissions or files. */
 const OPEN_AGAIN_MS = 10_000;
 /** Interval of the isolation check, in ms. Isolation is also checked on every append and acknowledgement. */
 const ISOLATION_CHECK_MS = 200;
@@ -253,7 +253,7 @@ export class ReplicaManager implements TransactionPartitions {
     );
   }
 
-  /** Opens the partitions in the current image, removes all others, and follows the image until `close`. */
+  /** Opens the partitions in the current image, removes the other ones that this broker has created, and follows the image until `close`. */
   async start(): Promise<void> {
     const { clock, intervals, metadata, onError } = this.#options;
     await this.#removeStrays();
@@ -537,19 +537,23 @@ export class ReplicaManager implements TransactionPartitions {
     return Promise.resolve();
   }
 
-  /** Removes directories of topics that were deleted just before a crash. */
+  /** Removes directories of partitions that were deleted or moved while this broker was down. Other directories are reported and kept. */
   async #removeStrays(): Promise<void> {
     const { folder, onError } = this.#options;
     // The metadata log is in the same folder but belongs to the controller.
-    const partitions = folder.listPartitions().filter(({ topic }) => topic !== METADATA_TOPIC);
+    const partitions = [...folder.listPartitions(), ...folder.listMissingPartitions()].filter(
+      ({ topic }) => topic !== METADATA_TOPIC,
+    );
     for (const stray of this.#hosted.strays(partitions)) {
       if (this.#isOver()) return;
-      onError(
-        new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', `${stray} does not belong to any topic`),
-        'removing a stray partition',
-      );
       try {
-        await folder.deletePartition(stray);
+        const [what, doing] = (await folder.deletePartition(stray))
+          ? [`${stray} does not belong to any topic`, 'removing a stray partition']
+          : [
+              `the directory ${stray} is not a partition of this broker and is left alone`,
+              'checking the log directory',
+            ];
+        onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
       } catch (cause) {
         // A remaining directory is harmless and the next start retries. A broker with a full disk must still serve reads.
         if (!saysDiskFull(cause)) throw cause;

@@ -167,9 +167,9 @@ describe('the metadata quorum', () => {
     await group.same();
     expect(group.topics(4)).to.deep.equal(['kept']);
     const [follower] = await group.followers();
-    expect(await restarted(follower!), 'others rely on its lost entries').to.include({
-      error: 'KAFKA_STORAGE_ERROR',
-    });
+    expect(String(await restarted(follower!)), 'others rely on its lost entries').to.contain(
+      'the metadata log of this controller is incomplete',
+    );
   });
 
   it('does not form a second cluster if a majority has lost its disks', async () => {

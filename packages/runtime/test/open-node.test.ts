@@ -19,7 +19,7 @@ import {
   type NodeFailure,
   type OpenNode,
 } from '@tidemark/runtime';
-import { SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
 import { expect } from 'chai';
 
 const peer: Listener = { name: 'PEER', kind: 'PEER', host: 'localhost', port: 9291 };
@@ -78,6 +78,10 @@ class Machine {
 
   write(name: string, text: string): Promise<void> {
     return this.clock.settle(replaceFile(this.#disk, '.', name, encodeUtf8(text)));
+  }
+
+  get disk(): SimDisk {
+    return this.#disk;
   }
 
   get names(): Promise<readonly string[]> {
@@ -144,4 +148,35 @@ describe('a node', () => {
     expect((refused as Error).message).to.contain('node.id is 2, but the directory /data belongs to node 1');
     expect((await machine.start()).self).to.equal(1);
   });
+});
+
+describe('a node with a damaged file', () => {
+  for (const damage of fileDamages) {
+    it(`starts with its identity and metadata, or says why it cannot, if the file is ${damage}`, async () => {
+      const stopped = async (): Promise<{ machine: Machine; directoryId: string }> => {
+        const machine = new Machine();
+        const node = await machine.start();
+        await machine.stop(node);
+        return { machine, directoryId: node.metadata.self.directoryId };
+      };
+      const paths = [...(await stopped()).machine.disk.contents().keys()].filter(
+        (path) => !path.endsWith('/'),
+      );
+      expect(paths).to.include.members(['meta.properties', 'quorum-state-copy', '.clean-shutdown']);
+      for (const path of paths) {
+        const { machine, directoryId } = await stopped();
+        machine.disk.damage(path, damage);
+        // A rejected start must not change the outcome of the next one.
+        const first = await machine.start().catch((cause: unknown) => cause);
+        const started =
+          first instanceof Error ? await machine.start().catch((cause: unknown) => cause) : first;
+        if (path.endsWith('.log') || (path === 'meta.properties' && first instanceof Error)) {
+          expect(started, path).to.be.instanceOf(StartupError);
+          expect(String(started))
+            .to.match(/metadata log|meta\.properties/)
+            .and.to.contain('restore');
+        } else expect(first, path).to.have.nested.property('metadata.self.directoryId', directoryId);
+      }
+    });
+  }
 });

@@ -18,13 +18,7 @@ import {
 } from '@tidemark/core';
 import { LogFolder, type PartitionLog } from '@tidemark/log';
 import { defaultRaftLimits, type ReplicaKey } from '@tidemark/raft';
-import {
-  METADATA_LOG_NAME,
-  METADATA_TOPIC_ID,
-  MetadataNode,
-  metadataLogConfig,
-  PeerDirectory,
-} from '@tidemark/runtime';
+import { METADATA_LOG_NAME, MetadataNode, metadataLogConfig, PeerDirectory } from '@tidemark/runtime';
 import {
   NodeSimClock,
   SimClock,
@@ -35,6 +29,7 @@ import {
   type CrashMode,
   type DiskOperation,
 } from '@tidemark/simulation';
+import { openMetadataLog } from '../src/node/open-metadata.ts';
 import { WatchedStore } from './watched-store.ts';
 
 const resolved = resolveConfig(brokerConfigs, {});
@@ -194,10 +189,13 @@ export class QuorumGroup {
     });
     process.folder = folder;
     const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
-    const log = await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, {
+    const logConfig = {
       ...metadataLogConfig,
       retentionBytes: keptBytes,
       segmentBytes: this.#options.segmentBytes ?? (keptBytes < 0 ? metadataLogConfig.segmentBytes : 4096),
+    };
+    const log = await openMetadataLog(folder, logConfig, this.#nodeOptions(id, as).isController, {
+      warn: () => undefined,
     });
     process.log = log;
     const node = await MetadataNode.open({

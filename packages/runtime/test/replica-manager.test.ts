@@ -9,6 +9,7 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
+import { replaceFile } from '@tidemark/log';
 import type { MetadataRecord } from '@tidemark/controller';
 import { batchBaseOffset, emptiedBatch } from '@tidemark/record';
 import { PeriodicTask, ProducerIds, type ProduceOutcome, type ProducerIdBlock } from '@tidemark/runtime';
@@ -477,6 +478,9 @@ describe('a push stream', () => {
     await node.close();
     const name = 'data/t-0/00000000000000000050.log';
     await node.clock.settle(node.disk.open(name, 'create').then((file) => file.close()));
+    await node.clock.settle(
+      replaceFile(node.disk, 'data', 'cleaner-offset-checkpoint', Buffer.from('0\n1\nt 0 50\n')),
+    );
     await node.open();
     const { log, highWatermark } = node.replicas.partition('t', 0 as PartitionIndex)!;
     expect(highWatermark).to.equal(50);

@@ -34,7 +34,7 @@ export function nextSteps(
   }
   for (const { brokerId } of replicas.filter(({ role }) => role === 'unopened')) {
     say(
-      `Broker ${brokerId} could not open the log. If its disk is full, free up space. Otherwise, check the file permissions and the limit of open files. The broker retries automatically; after any other repair, restart it.`,
+      `Broker ${brokerId} could not open the log. If its disk is full, free up space. Otherwise, check the file permissions, or restore lost files. The broker retries automatically; after any other repair, restart it.`,
     );
     if (brokerId === situation.leaderId) {
       say(

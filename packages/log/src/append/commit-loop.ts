@@ -2,6 +2,7 @@
 // written completely or not at all. If the disk is full, the log is reverted to its state before the group and the partial write is
 // truncated. Any other error takes the folder offline, and nothing more is written.
 
+import { invariant } from '@tidemark/core';
 import type { Admission } from './admission.ts';
 import type { CommitQueue, Group, RollSnapshot, Run } from './commit-queue.ts';
 import { DISK_FULL_MESSAGE, storageError } from '../disk/disk-failure.ts';
@@ -81,6 +82,7 @@ export class CommitLoop {
 
   #written(group: Group): void {
     const state = this.#state;
+    invariant(group.baseOffset === state.writtenOffset, 'groups are written in order');
     const records = group.endOffset - state.writtenOffset;
     state.writtenOffset = group.endOffset;
     for (const append of group.appends) {
@@ -88,6 +90,7 @@ export class CommitLoop {
     }
     this.#queue.settle();
     this.#context.pendingBytes -= group.sizeBytes;
+    invariant(this.#context.pendingBytes >= 0, 'pending bytes are released once');
     this.#admission.wrote();
     this.#events.onWritten(records, group.snapshots);
     group.written.resolve();
@@ -116,6 +119,8 @@ export class CommitLoop {
     const first = groups[0]!;
     const { segments, producers, epochs } = this.#state;
     const kept = segments.all().indexOf(first.mark.segment);
+    invariant(kept >= 0, 'the segment of a pending write is in the log');
+    invariant(first.baseOffset === this.#state.writtenOffset, 'only unwritten appends are reverted');
     const discarded = segments.removeAfter(kept);
     first.mark.segment.restore(first.mark);
     producers.rollback(first.baseOffset);

@@ -22,7 +22,7 @@ export interface CompactionHost {
   /** Runs `work` without other concurrent maintenance. */
   exclusively<T>(work: () => Promise<T>): Promise<T>;
   removeLater(paths: readonly string[]): void;
-  /** Writes the indexes of segments that have them only in memory. */
+  /** Writes the indexes of segments that have them only in memory, and the manifest. */
   finishIndexes(): Promise<void>;
 }
 
@@ -81,6 +81,7 @@ export class LogCompaction {
         expected = expected.flatMap((each) =>
           each === old[0] ? [cleaned] : old.includes(each) ? [] : [each],
         );
+        await this.#host.finishIndexes();
         return true;
       });
     const host = { context: this.#context, state: this.#state, isWanted, swap };
@@ -91,8 +92,6 @@ export class LogCompaction {
       return { type: result.isComplete ? 'cleaned' : 'interrupted', name, ...result };
     } catch (error) {
       return this.#failed(error, isWanted());
-    } finally {
-      if (this.#context.offline === undefined) await this.#host.exclusively(() => this.#host.finishIndexes());
     }
   }
 

@@ -7,7 +7,13 @@ import { batchLastOffset } from '@tidemark/record';
 import type { Disk } from '@tidemark/core';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LogContext, LogState } from '../log-context.ts';
-import { CLEANED_SUFFIX, parseSegmentFile, segmentFileName, SWAP_SUFFIX } from '../segment/segment-files.ts';
+import {
+  CLEANED_SUFFIX,
+  isFileOfLog,
+  parseSegmentFile,
+  segmentFileName,
+  SWAP_SUFFIX,
+} from '../segment/segment-files.ts';
 import { removeIfThere, renameAborted, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 
@@ -33,6 +39,7 @@ export async function swapIn(
     const endOffset = segments.endOffsetOf(segments.floorIndex(segment.baseOffset), state.nextOffset);
     segment.indexes ??= await context.indexes.load(segment, endOffset);
   }
+  await state.manifest.withdraw();
   // This also syncs the name of the next segment. If cleaning removes the end of this segment, only that name shows where it ended.
   await disk.syncDirectory(directory);
   await disk.rename(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
@@ -82,7 +89,7 @@ export async function swapIn(
 export async function finishSwaps(disk: Disk, directory: string): Promise<void> {
   const names = (await disk.list(directory)).filter(({ kind }) => kind === 'file').map(({ name }) => name);
   for (const name of names) {
-    if (name.endsWith(CLEANED_SUFFIX)) await disk.removeFile(`${directory}/${name}`);
+    if (name.endsWith(CLEANED_SUFFIX) && isFileOfLog(name)) await disk.removeFile(`${directory}/${name}`);
   }
   for (const name of names) {
     const swapped = name.endsWith(SWAP_SUFFIX)

@@ -1,8 +1,8 @@
-// Text format of Kafka's checkpoint files: a version line, a count line and one line per entry. There are two kinds: an offset per
-// partition (recovery point, log start offset, high watermark) and a start offset per leader epoch. Contract: decoding returns undefined
+// Text format of Kafka's checkpoint files: a version line, a count line and one line per entry. There are two kinds: a value per
+// partition (recovery point, log start offset, high watermark, topic ID) and a start offset per leader epoch. Contract: decoding returns undefined
 // for anything that does not match the format exactly, so that corrupt files are detected.
 
-import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, encodeUtf8, isTopicId, type TopicId } from '@tidemark/core';
 import { parsePartitionName } from '../partition-name.ts';
 
 export interface EpochEntry {
@@ -18,7 +18,8 @@ function encodeLines(lines: readonly string[]): Uint8Array {
 
 function decodeLines(bytes: Uint8Array): readonly (readonly string[])[] | undefined {
   const lines = decodeUtf8(bytes).split('\n');
-  if (lines.at(-1) === '') lines.pop();
+  // Without the last line break, the last number may have lost digits.
+  if (lines.pop() !== '') return undefined;
   const count = Number(lines[1]);
   if (lines[0] !== CHECKPOINT_VERSION || !Number.isSafeInteger(count) || lines.length !== count + 2)
     return undefined;
@@ -27,33 +28,39 @@ function decodeLines(bytes: Uint8Array): readonly (readonly string[])[] | undefi
 
 const NUMBER = /^(0|[1-9][0-9]*)$/;
 
-function readNumber(text: string | undefined): number | undefined {
+export function readNumber(text: string | undefined): number | undefined {
   if (text === undefined || !NUMBER.test(text)) return undefined;
   const value = Number(text);
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-/** Keys are `<topic>-<partition>`. The lines have Kafka's format `topic partition offset`. */
-export function encodeOffsetCheckpoint(offsets: ReadonlyMap<string, number>): Uint8Array {
+export const readTopicId = (text: string | undefined): TopicId | undefined =>
+  text !== undefined && isTopicId(text) ? text : undefined;
+
+/** Keys are `<topic>-<partition>`. The lines have Kafka's format `topic partition value`. */
+export function encodePartitionCheckpoint(values: ReadonlyMap<string, number | string>): Uint8Array {
   const lines: string[] = [];
-  for (const [name, offset] of offsets) {
+  for (const [name, value] of values) {
     const dash = name.lastIndexOf('-');
-    lines.push(`${name.slice(0, dash)} ${name.slice(dash + 1)} ${offset}`);
+    lines.push(`${name.slice(0, dash)} ${name.slice(dash + 1)} ${value}`);
   }
   return encodeLines(lines);
 }
 
-export function decodeOffsetCheckpoint(bytes: Uint8Array): Map<string, number> | undefined {
+export function decodePartitionCheckpoint<V>(
+  bytes: Uint8Array,
+  readValue: (text: string | undefined) => V | undefined,
+): Map<string, V> | undefined {
   const lines = decodeLines(bytes);
   if (lines === undefined) return undefined;
-  const offsets = new Map<string, number>();
+  const values = new Map<string, V>();
   for (const [topic, partition, text, ...rest] of lines) {
     const name = `${topic ?? ''}-${partition ?? ''}`;
-    const offset = readNumber(text);
-    if (offset === undefined || rest.length > 0 || parsePartitionName(name) === undefined) return undefined;
-    offsets.set(name, offset);
+    const value = readValue(text);
+    if (value === undefined || rest.length > 0 || parsePartitionName(name) === undefined) return undefined;
+    values.set(name, value);
   }
-  return offsets;
+  return values;
 }
 
 export function encodeEpochCheckpoint(entries: readonly EpochEntry[]): Uint8Array {

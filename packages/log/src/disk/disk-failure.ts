@@ -50,6 +50,11 @@ export function saysRefused(thrown: unknown): boolean {
   return cause instanceof DiskError && diskFailure(cause) === 'refused';
 }
 
+/** Whether a log was not opened because it has lost records. Another replica or an operator must replace them. */
+export function saysDataLost(thrown: unknown): thrown is TidemarkError {
+  return thrown instanceof TidemarkError && thrown.error === 'CORRUPT_MESSAGE';
+}
+
 /** Converts a disk error to the error type of this package. Bugs are passed through unchanged. */
 export function storageError(error: unknown): Error {
   if (error instanceof DiskError) {

@@ -1,7 +1,7 @@
 // Open file handles of one log folder, shared by readers and writers of the same path. Contract: a handle in use is never closed. Of the
 // unused ones, the most recently used stay open, up to the given limit.
 
-import type { Disk, DiskFile } from '@tidemark/core';
+import { invariant, type Disk, type DiskFile } from '@tidemark/core';
 
 interface Entry {
   readonly path: string;
@@ -74,6 +74,7 @@ export class OpenFiles {
   }
 
   async #release(entry: Entry): Promise<void> {
+    invariant(entry.holders > 0, 'a file is released once');
     entry.holders -= 1;
     if (entry.holders > 0) return;
     if (entry.doomed) {

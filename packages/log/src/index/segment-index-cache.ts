@@ -1,9 +1,9 @@
 // LRU cache for the indexes of rolled segments, limited in bytes. Contract: invalid index files are reported, rebuilt from the log and
-// written again. No index file is written for a removed segment, although a reader may still use it.
+// written again. Files without a checksum are completed from the log first. No index file is written for a removed segment, although a reader may still use it.
 
 import { buildIndexes } from './index-builder.ts';
 import type { IndexCache, LogContext } from '../log-context.ts';
-import { loadIndexes, type SegmentIndexes } from './segment-indexes.ts';
+import { loadIndexes, type IndexChecksums, type SegmentIndexes } from './segment-indexes.ts';
 import type { Segment } from '../segment/segment.ts';
 
 const ENTRY_OVERHEAD_BYTES = 512;
@@ -73,22 +73,31 @@ export class SegmentIndexCache implements IndexCache {
   async #read(segment: Segment, endOffset: number): Promise<SegmentIndexes> {
     const { disk, files, warn } = this.#context;
     const { directory, baseOffset, sizeBytes } = segment;
-    const loaded = await loadIndexes(disk, directory, { baseOffset, sizeBytes, endOffset });
-    if (loaded !== undefined) return loaded;
+    const expected = segment.stored?.indexes;
+    const loaded = await loadIndexes(disk, directory, { baseOffset, sizeBytes, endOffset }, expected);
+    if (loaded !== undefined && expected !== undefined) return loaded;
+    const found = loaded?.checksumsBelow(endOffset);
+    // Either file may have lost entries at its end. Retention would then take the segment for older than it is.
+    loaded?.rewindTo(loaded.times.lookup(Infinity) + 1);
     const held = await files.hold(segment.path);
+    let built: SegmentIndexes;
     try {
-      const built = await buildIndexes(held.file, segment);
-      warn(`The indexes of ${segment.path} were missing or corrupt and have been rebuilt.`);
-      if (!this.#retired.has(segment)) await this.#write(segment, built, endOffset);
-      return built;
+      built = await buildIndexes(held.file, segment, loaded);
     } finally {
       await held.release();
     }
+    if (loaded === undefined)
+      warn(`The indexes of ${segment.path} were missing or corrupt and have been rebuilt.`);
+    if (this.#retired.has(segment)) return built;
+    if (found !== undefined && isSame(found, built.checksumsBelow(endOffset))) noteVerified(segment, found);
+    else await this.#write(segment, built, endOffset);
+    return built;
   }
 
   async #write(segment: Segment, indexes: SegmentIndexes, endOffset: number): Promise<void> {
     const { disk, attempt } = this.#context;
-    const persist = (): Promise<void> => indexes.persist(disk, segment.directory, endOffset);
+    const persist = async (): Promise<void> =>
+      noteVerified(segment, await indexes.persist(disk, segment.directory, endOffset));
     const writing = attempt(`The indexes of ${segment.path}`, persist);
     this.#writing.set(segment, writing);
     try {
@@ -97,4 +106,12 @@ export class SegmentIndexCache implements IndexCache {
       if (this.#writing.get(segment) === writing) this.#writing.delete(segment);
     }
   }
+}
+
+const isSame = (one: IndexChecksums, other: IndexChecksums): boolean =>
+  one.offsets.join() === other.offsets.join() && one.times.join() === other.times.join();
+
+/** The next manifest contains the checksums. */
+function noteVerified(segment: Segment, indexes: IndexChecksums): void {
+  if (segment.stored !== undefined) segment.stored = { ...segment.stored, indexes };
 }

@@ -3,6 +3,7 @@
 
 import { DiskError, type Disk } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
+import { checksumOf, startsWith, type Checksum } from './checksum.ts';
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex } from './offset-index.ts';
 import { persistEntries } from './persist-entries.ts';
 import { segmentFileName } from '../segment/segment-files.ts';
@@ -19,10 +20,17 @@ interface Persisted {
   hasLonger: boolean;
 }
 
+export interface IndexChecksums {
+  readonly offsets: Checksum;
+  readonly times: Checksum;
+}
+
 export class SegmentIndexes {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
   readonly #persisted: Persisted;
+  /** The result of the last `persist`. */
+  #checksums: IndexChecksums | undefined;
 
   constructor(baseOffset: number, loaded?: { offsets: Uint8Array; times: Uint8Array }) {
     this.offsets = new OffsetIndex(baseOffset, loaded?.offsets);
@@ -34,6 +42,21 @@ export class SegmentIndexes {
 
   get memoryBytes(): number {
     return this.offsets.entries.capacityBytes + this.times.entries.capacityBytes;
+  }
+
+  /** Of the entries below `offset`. */
+  checksumsBelow(offset: number): IndexChecksums {
+    const { offsets, times } = this;
+    return {
+      offsets: checksumOf(offsets.entries.slice(0, offsets.countBelow(offset))),
+      times: checksumOf(times.entries.slice(0, times.countBelow(offset))),
+    };
+  }
+
+  /** Keeps the entries up to the last offset entry below `offset`, where a scan can continue. */
+  rewindTo(offset: number): void {
+    const known = this.offsets.countBelow(offset);
+    this.truncateTo(known === 0 ? this.offsets.baseOffset : this.offsets.offsetAt(known - 1) + 1);
   }
 
   truncateTo(offset: number): void {
@@ -48,10 +71,10 @@ export class SegmentIndexes {
   }
 
   /**
-   * Writes the missing entries below `offset` to the files and syncs them. Rejects with the disk's error. The entries in memory are not
-   * affected.
+   * Writes the missing entries below `offset` to the files and syncs them. Resolves with their checksums. Rejects with the disk's error.
+   * The entries in memory are not affected.
    */
-  async persist(disk: Disk, directory: string, offset: number): Promise<void> {
+  async persist(disk: Disk, directory: string, offset: number): Promise<IndexChecksums> {
     const { baseOffset } = this.offsets;
     const indexPath = `${directory}/${segmentFileName(baseOffset, 'index')}`;
     const timePath = `${directory}/${segmentFileName(baseOffset, 'timeindex')}`;
@@ -59,6 +82,9 @@ export class SegmentIndexes {
     const times = this.times.countBelow(offset);
     const persisted = this.#persisted;
     const before = { ...persisted };
+    const isWritten = before.times === times && before.offsets === offsets && !before.hasLonger;
+    if (isWritten && this.#checksums !== undefined) return this.#checksums;
+    const checksums = this.checksumsBelow(offset);
     // Treat the files as invalid until the write has succeeded.
     persisted.offsets = -1;
     persisted.times = -1;
@@ -72,17 +98,20 @@ export class SegmentIndexes {
     persisted.offsets = offsets;
     persisted.times = times;
     persisted.hasLonger = false;
+    this.#checksums = checksums;
+    return checksums;
   }
 }
 
 /**
  * Loads the indexes of a segment from its files. Returns undefined if a file is missing or invalid: its size is not a multiple of the entry
- * size, the entries do not increase, or an entry is beyond the log.
+ * size, the entries do not increase, an entry is beyond the log, or it does not match its checksum.
  */
 export async function loadIndexes(
   disk: Disk,
   directory: string,
   segment: { readonly baseOffset: number; readonly sizeBytes: number; readonly endOffset: number },
+  expected: IndexChecksums | undefined,
 ): Promise<SegmentIndexes | undefined> {
   const read = async (kind: 'index' | 'timeindex'): Promise<Uint8Array | undefined> => {
     try {
@@ -99,6 +128,8 @@ export async function loadIndexes(
   if (offsets.length % OFFSET_INDEX_ENTRY_BYTES !== 0 || times.length % TIME_INDEX_ENTRY_BYTES !== 0) {
     return undefined;
   }
+  if (expected !== undefined && !(startsWith(offsets, expected.offsets) && startsWith(times, expected.times)))
+    return undefined;
   const indexes = new SegmentIndexes(segment.baseOffset, { offsets, times });
   const sane = indexes.offsets.isSane(segment.sizeBytes) && indexes.times.isSane(segment.endOffset);
   return sane ? indexes : undefined;

@@ -1,29 +1,29 @@
 // Opens the log of one partition from disk. A cleanly closed log is used as it is. After an unclean shutdown, checks the data above the
 // recovery point, truncates torn writes, and updates indexes, epochs and producer state up to the log end. Contract: repeated recoveries
-// find the same log. All remaining data is synced before anything is appended after it.
+// find the same log. All remaining data is synced before anything is appended after it. A log that has lost synced records
+// is not opened, and its segments are left as they are.
 
-import { TidemarkError } from '@tidemark/core';
-import { batchLeaderEpoch } from '@tidemark/record';
+import { invariant } from '@tidemark/core';
+import { batchBaseOffset, batchLeaderEpoch } from '@tidemark/record';
 import { readWholeFile } from '../disk/atomic-file.ts';
-import { decodeEpochCheckpoint } from '../disk/checkpoint-file.ts';
+import { decodeEpochCheckpoint, type EpochEntry } from '../disk/checkpoint-file.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
-import { buildIndexes } from '../index/index-builder.ts';
+import { checkBeginning, checkEnd, checkListed, firstHeader, lostData } from './lost-data.ts';
+import { ManifestFile, type Manifest, type StoredSegment } from './manifest.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import { rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
 import {
-  DELETED_SUFFIX,
+  isLeftover,
   LEADER_EPOCH_FILE,
   parseSegmentFile,
-  TEMPORARY_SUFFIX,
+  segmentFileName,
 } from '../segment/segment-files.ts';
-import { endOfSegment } from '../segment/segment-end.ts';
-import { loadIndexes } from '../index/segment-indexes.ts';
 import { SegmentList } from '../segment/segment-list.ts';
 import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
-import { removeFilesOf, removeSearchIndex } from '../segment/segment-removal.ts';
+import { removeFilesOf, removeIfThere, removeSearchIndex } from '../segment/segment-removal.ts';
 import { createdBetween, MAX_RELATIVE_OFFSET, newSegment, Segment } from '../segment/segment.ts';
 import { finishSwaps } from '../compaction/segment-swap.ts';
 import { removeSnapshots } from '../producer/snapshot-files.ts';
@@ -39,7 +39,12 @@ export interface RecoveryOptions {
   /** The folder was closed cleanly, so nothing needs to be checked. */
   readonly isClean: boolean;
   readonly recoveryPoint: number;
-  readonly logStartOffset: number;
+  /** Undefined if the checkpoint has no entry for the log. */
+  readonly logStartOffset: number | undefined;
+  /** The log must reach this offset, because the records below it were acknowledged as synced. */
+  readonly acknowledgedOffset: number;
+  /** An operator has accepted that records are lost. Each segment is then cut at its first invalid batch, and the later ones are kept. */
+  readonly acceptsLoss: boolean;
   /** Segments below this offset may have been cleaned, so there can be gaps between them. 0 if none were cleaned. */
   readonly cleanedEndOffset: number;
   /** Some segments may have been cleaned, on this broker or on the one they were copied from. */
@@ -58,8 +63,6 @@ export interface RecoveryReport {
   readonly fault: string;
   /** Corrupt batches below the recovery point. Reading them fails with CORRUPT_MESSAGE. */
   readonly damagedBatches: number;
-  /** Number of lost offsets below the recovery point. */
-  readonly lostOffsets: number;
 }
 
 export interface RecoveredLog {
@@ -68,6 +71,7 @@ export interface RecoveredLog {
   readonly endOffset: number;
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
+  readonly manifest: ManifestFile;
   readonly report: RecoveryReport;
 }
 
@@ -80,7 +84,13 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #segments = new SegmentList();
   readonly #producers: ProducerState;
+  readonly #manifest: ManifestFile;
   #epochs = new LeaderEpochCache();
+  #logStartOffset = 0;
+  /** Everything below this offset was synced. It can be above the recovery point, where the scan begins. */
+  #flushedOffset = 0;
+  /** Segments whose files continue after the last valid batch. */
+  readonly #torn = new Set<Segment>();
   #scannedBytes = 0;
   #truncatedBytes = 0;
   #removedSegments = 0;
@@ -91,21 +101,38 @@ class Recovery {
     this.#context = context;
     this.#options = options;
     this.#producers = new ProducerState(context.maxProducerIds);
+    this.#manifest = new ManifestFile(context, options.directory);
   }
 
   async run(): Promise<RecoveredLog> {
-    const { directory, recoveryPoint, isClean, logStartOffset } = this.#options;
-    await this.#findSegments();
-    if (this.#segments.count === 0) return this.#startAt(logStartOffset);
-    const index = isClean ? this.#segments.count - 1 : Math.max(this.#segments.floorIndex(recoveryPoint), 0);
-    const from = Math.max(recoveryPoint, this.#segments.at(index)!.baseOffset);
-    if (!isClean && index > 0) {
-      await this.#checkBefore(index);
-      await this.#completeTimes(index);
+    const { disk } = this.#context;
+    const { directory, recoveryPoint, isClean } = this.#options;
+    await finishSwaps(disk, directory);
+    const files = (await disk.list(directory)).filter(({ kind }) => kind === 'file').map(({ name }) => name);
+    const epochs = await this.#readEpochs();
+    const found = await this.#findSegments(files);
+    const listed = await this.#readManifest(found[0], epochs);
+    const logStartOffset = this.#logStartOffset;
+    for (const [at, segment] of found.entries()) {
+      if ((found[at + 1]?.baseOffset ?? Infinity) > logStartOffset) this.#segments.push(segment);
     }
-    await this.#prepare(index, from);
-    const endOffset = await this.#scanFrom(index, from);
+    const index = isClean ? this.#segments.count - 1 : Math.max(this.#segments.floorIndex(recoveryPoint), 0);
+    const from = Math.max(recoveryPoint, this.#segments.at(index)?.baseOffset ?? 0);
+    await this.#checkSegments(listed, index, from, new Set(files));
+    if (this.#segments.count === 0) {
+      this.#checkLogEnd(logStartOffset, 'it has no segments');
+      await this.#removeLeftovers(files);
+      return this.#startAt(logStartOffset);
+    }
+    await this.#prepare(index, from, epochs);
+    const { endOffset, last } = await this.#scanFrom(index, from);
     const start = Math.max(logStartOffset, this.#segments.first.baseOffset);
+    this.#checkLogEnd(
+      Math.max(start, endOffset),
+      this.#fault || `its last segment is ${this.#segments.active.path}`,
+    );
+    await this.#removeLeftovers(files);
+    await this.#cutAfter(index, last);
     if (endOffset < start) {
       this.#warn(`ends at ${endOffset}, below its start offset ${start}, and was reset to that offset`);
       for (const segment of this.#segments.removeAfter(-1)) await this.#removeSegment(segment);
@@ -123,101 +150,133 @@ class Recovery {
     return this.#result(start, endOffset);
   }
 
-  /** Removes leftover files and lists the segments that are not completely below the log start offset. */
-  async #findSegments(): Promise<void> {
+  /** Undefined if the file is missing or damaged. */
+  async #readEpochs(): Promise<readonly EpochEntry[] | undefined> {
+    const path = `${this.#options.directory}/${LEADER_EPOCH_FILE}`;
+    const bytes = await readWholeFile(this.#context.disk, path, MAX_EPOCH_FILE_BYTES);
+    return bytes === undefined ? undefined : decodeEpochCheckpoint(bytes);
+  }
+
+  /** `files` are sorted by name, and so by offset. */
+  async #findSegments(files: readonly string[]): Promise<Segment[]> {
     const { disk, clock } = this.#context;
-    const { directory, logStartOffset, config } = this.#options;
-    await finishSwaps(disk, directory);
-    const files = (await disk.list(directory)).filter(({ kind }) => kind === 'file');
-    const bases: number[] = [];
-    const withAborted = new Set<number>();
-    const withSearchIndex = new Set<number>();
-    for (const { name } of files) {
-      if (name.endsWith(DELETED_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX)) {
-        await disk.removeFile(`${directory}/${name}`);
-      }
+    const { directory, config } = this.#options;
+    const segments: Segment[] = [];
+    for (const name of files) {
       const file = parseSegmentFile(name);
-      if (file?.kind === 'log') bases.push(file.baseOffset);
-      if (file?.kind === 'txnindex') withAborted.add(file.baseOffset);
-      if (file?.kind === 'searchindex') withSearchIndex.add(file.baseOffset);
-    }
-    bases.sort((a, b) => a - b);
-    const kept = bases.filter((_, index) => {
-      const next = bases[index + 1];
-      return next === undefined || next > logStartOffset;
-    });
-    for (const { name } of files) {
-      const file = parseSegmentFile(name);
-      if (file !== undefined && file.kind !== 'snapshot' && !kept.includes(file.baseOffset)) {
-        await disk.removeFile(`${directory}/${name}`);
-      }
-    }
-    let beforeMs: number | undefined;
-    for (const baseOffset of kept) {
-      const segment = new Segment(directory, baseOffset, config.indexIntervalBytes, clock.wallMs());
-      segment.aborted = new AbortedIndex(directory, baseOffset, withAborted.has(baseOffset));
-      if (withSearchIndex.has(baseOffset)) segment.searchIndexFile = 'valid';
+      if (file?.kind !== 'log') continue;
+      const segment = new Segment(directory, file.baseOffset, config.indexIntervalBytes, clock.wallMs());
       const stat = await disk.stat(segment.path);
       segment.sizeBytes = stat?.sizeBytes ?? 0;
       segment.writtenMs = Math.min(stat?.modifiedMs ?? Infinity, clock.wallMs());
-      segment.createdMs = createdBetween(beforeMs, -1, segment.writtenMs);
-      beforeMs = segment.writtenMs;
+      segment.createdMs = createdBetween(segments.at(-1)?.writtenMs, -1, segment.writtenMs);
       segment.hasUntimed = undefined;
       segment.isCreated = true;
       segment.maxTimestamp = undefined;
-      this.#segments.push(segment);
+      segments.push(segment);
+    }
+    return segments;
+  }
+
+  /** Determines the log start offset and the flushed offset. Returns the segments that the log must have. */
+  async #readManifest(
+    first: Segment | undefined,
+    epochs: readonly EpochEntry[] | undefined,
+  ): Promise<Manifest['segments']> {
+    const { name, recoveryPoint, logStartOffset, acceptsLoss } = this.#options;
+    const loaded = await this.#manifest.load();
+    if (loaded === 'damaged' && logStartOffset === undefined && !acceptsLoss) {
+      throw lostData(
+        name,
+        'may contain deleted records: its start offset is neither in its manifest nor in log-start-offset-checkpoint',
+      );
+    }
+    if (loaded === 'damaged')
+      this.#warn('has a damaged manifest; its indexes are verified against its segments');
+    const manifest = typeof loaded === 'string' ? undefined : loaded;
+    const isRecorded = logStartOffset !== undefined || manifest !== undefined;
+    this.#logStartOffset = isRecorded
+      ? Math.max(logStartOffset ?? 0, manifest?.logStartOffset ?? 0)
+      : await this.#startByEpochs(first, epochs);
+    if (acceptsLoss) {
+      await this.#context.saveLogStart(name, this.#logStartOffset);
+      await this.#manifest.withdraw();
+      return [];
+    }
+    this.#flushedOffset = Math.max(recoveryPoint, manifest?.flushedOffset ?? 0);
+    return manifest?.segments ?? [];
+  }
+
+  /** The first leader epoch begins after the first batch only if it was moved there with the log start offset. */
+  async #startByEpochs(
+    first: Segment | undefined,
+    epochs: readonly EpochEntry[] | undefined,
+  ): Promise<number> {
+    const startOffset = epochs?.[0]?.startOffset ?? 0;
+    if (first === undefined || startOffset <= first.baseOffset) return 0;
+    const header = await firstHeader(this.#context, first);
+    return header !== undefined && batchBaseOffset(header, 0) < startOffset ? startOffset : 0;
+  }
+
+  /** Compares the segments with the manifest, and notes which of their indexes have a checksum. The scan begins in segment `index` at `from`. */
+  async #checkSegments(
+    listed: Manifest['segments'],
+    index: number,
+    from: number,
+    files: ReadonlySet<string>,
+  ): Promise<void> {
+    const { name, directory, mayHaveGaps } = this.#options;
+    const log = { name, segments: this.#segments.all(), logStartOffset: this.#logStartOffset };
+    checkListed(log, listed);
+    const entries = new Map(listed.map((entry) => [entry.baseOffset, entry]));
+    for (const [at, segment] of log.segments.entries()) {
+      const { baseOffset, sizeBytes } = segment;
+      const entry = entries.get(baseOffset);
+      if (at < index) {
+        const next = log.segments[at + 1]!;
+        const isListed = entry?.sizeBytes === sizeBytes;
+        await checkBeginning(this.#context, name, segment);
+        if (!isListed && !mayHaveGaps) await checkEnd(this.#context, log, segment, next);
+        segment.stored = isListed ? entry : unverified(segment, next.baseOffset);
+      } else if (at === index && entry !== undefined && entry.endOffset >= from) {
+        segment.stored = { ...entry, sizeBytes: undefined };
+      }
+      const hasFile = files.has(segmentFileName(baseOffset, 'txnindex'));
+      segment.aborted = new AbortedIndex(directory, baseOffset, {
+        hasFile,
+        checksum: segment.stored?.aborted,
+      });
+      if (files.has(segmentFileName(baseOffset, 'searchindex'))) segment.searchIndexFile = 'valid';
     }
   }
 
-  /**
-   * Checks that the segment before the recovered part ends where that part begins. The earlier segments were synced, but if a disk has lost
-   * some of them, readers would silently skip the gap. Only this boundary is checked: the cost does not depend on the log size, and the
-   * latest segments are the most likely to be lost.
-   */
-  async #checkBefore(index: number): Promise<void> {
-    const { name, mayHaveGaps, logStartOffset } = this.#options;
-    const [before, segment] = [this.#segments.at(index - 1)!, this.#segments.at(index)!];
-    if (mayHaveGaps || segment.baseOffset - before.baseOffset > MAX_RELATIVE_OFFSET) return;
-    const endOffset = await endOfSegment(this.#context, before);
-    if (endOffset === undefined || endOffset === segment.baseOffset || endOffset < logStartOffset) return;
-    const what =
-      endOffset < segment.baseOffset
-        ? `lacks the offsets from ${endOffset} to ${segment.baseOffset - 1}, which were synced`
-        : `has the offsets from ${segment.baseOffset} to ${endOffset - 1} twice`;
-    const message =
-      `The log ${name} ${what}: ${before.path} ends at ${endOffset}, and the next segment is ${segment.path}. Nothing was changed. ` +
-      'Restore the files, or remove the folder of this replica so that it is copied again.';
-    throw new TidemarkError('CORRUPT_MESSAGE', message);
+  /** Throws if records are missing at the end of the log. */
+  #checkLogEnd(endOffset: number, why: string): void {
+    const { name, acknowledgedOffset } = this.#options;
+    const expected = Math.max(this.#flushedOffset, acknowledgedOffset);
+    if (endOffset >= expected) return;
+    throw lostData(name, `lacks the offsets from ${endOffset} to ${expected - 1}, which were synced: ${why}`);
   }
 
-  /**
-   * Completes the time index of the segment before the recovered part. If that segment was active at the last checkpoint and has ended right
-   * there, the file lacks the entry that is added when a segment rolls.
-   */
-  async #completeTimes(index: number): Promise<void> {
-    const { disk, files } = this.#context;
-    const [before, { baseOffset: endOffset }] = [this.#segments.at(index - 1)!, this.#segments.at(index)!];
-    if (endOffset !== this.#options.recoveryPoint) return;
-    const { directory, baseOffset, sizeBytes } = before;
-    const known = await loadIndexes(disk, directory, { baseOffset, sizeBytes, endOffset });
-    // Missing indexes are built when they are needed.
-    if (known === undefined) return;
-    const held = await files.hold(before.path);
-    try {
-      before.indexes = await buildIndexes(held.file, before, known);
-    } finally {
-      await held.release();
+  /** Removes incomplete and deleted files, and those of segments that are not part of the log. */
+  async #removeLeftovers(files: readonly string[]): Promise<void> {
+    const bases = new Set(this.#segments.all().map(({ baseOffset }) => baseOffset));
+    for (const name of files) {
+      const file = parseSegmentFile(name);
+      const isOrphan = file !== undefined && file.kind !== 'snapshot' && !bases.has(file.baseOffset);
+      if (!isOrphan && !isLeftover(name)) continue;
+      const path = `${this.#options.directory}/${name}`;
+      await this.#context.files.forget(path);
+      await removeIfThere(this.#context.disk, path);
     }
   }
 
   /** Loads epochs and producer state at the start of the scan. */
-  async #prepare(index: number, from: number): Promise<void> {
-    const { directory, logStartOffset, isClean } = this.#options;
-    await loadTrustedIndexes(this.#context, this.#segments.at(index)!, isClean ? Infinity : from);
+  async #prepare(index: number, from: number, entries: readonly EpochEntry[] | undefined): Promise<void> {
+    const { directory, isClean } = this.#options;
+    const logStartOffset = this.#logStartOffset;
+    await loadTrustedIndexes(this.#context, this.#segments.at(index)!, from);
     const firstOffset = Math.max(this.#segments.first.baseOffset, logStartOffset);
-    const path = `${directory}/${LEADER_EPOCH_FILE}`;
-    const bytes = await readWholeFile(this.#context.disk, path, MAX_EPOCH_FILE_BYTES);
-    const entries = bytes === undefined ? undefined : decodeEpochCheckpoint(bytes);
     this.#epochs = new LeaderEpochCache(entries);
     // For the unchecked part, the epochs in the batches are more reliable than the file.
     if (!isClean) this.#epochs.truncateFromEnd(from);
@@ -232,9 +291,13 @@ class Recovery {
     await rebuildProducers(this.#context, log, from);
   }
 
-  /** Scans the segments from `index` on and truncates at the first invalid data. Returns the log end offset. */
-  async #scanFrom(index: number, from: number): Promise<number> {
-    const { recoveryPoint, isClean } = this.#options;
+  /** Scans the segments from `index` on, up to the first invalid data. Returns the log end offset and the index of its segment. */
+  async #scanFrom(
+    index: number,
+    from: number,
+  ): Promise<{ readonly endOffset: number; readonly last: number }> {
+    const { isClean, acceptsLoss } = this.#options;
+    const recoveryPoint = this.#flushedOffset;
     let endOffset = this.#segments.at(index)!.baseOffset;
     let last = index;
     for (let at = index; at < this.#segments.count; at++) {
@@ -261,14 +324,19 @@ class Recovery {
       if (scan.excessBytes === 0) continue;
       this.#fault = scan.fault;
       this.#truncatedBytes += scan.excessBytes;
-      break;
+      this.#torn.add(segment);
+      if (!acceptsLoss) break;
     }
+    return { endOffset, last };
+  }
+
+  /** Removes what the scan has not accepted. */
+  async #cutAfter(index: number, last: number): Promise<void> {
     const removed = this.#segments.removeAfter(last);
     for (const segment of removed) await this.#removeSegment(segment);
     // Records will be appended to this segment.
     await removeSearchIndex(this.#context.disk, this.#segments.active);
-    if (!isClean || this.#truncatedBytes > 0) await this.#settle(index);
-    return endOffset;
+    if (!this.#options.isClean || this.#truncatedBytes > 0) await this.#settle(index);
   }
 
   /**
@@ -276,9 +344,10 @@ class Recovery {
    * batch did not fit into the previous segment. Any other gap is a write lost in the crash.
    */
   #follows(before: Segment, segment: Segment, endOffset: number): boolean {
-    const { recoveryPoint, cleanedEndOffset } = this.#options;
+    const { recoveryPoint, cleanedEndOffset, mayHaveGaps } = this.#options;
     if (segment.baseOffset <= endOffset) return segment.baseOffset === endOffset;
-    if (segment.baseOffset <= Math.max(recoveryPoint, cleanedEndOffset)) return true;
+    if (segment.baseOffset <= Math.max(mayHaveGaps ? this.#flushedOffset : recoveryPoint, cleanedEndOffset))
+      return true;
     return segment.baseOffset - before.baseOffset > MAX_RELATIVE_OFFSET;
   }
 
@@ -289,8 +358,7 @@ class Recovery {
       const held = await files.hold(segment.path);
       try {
         // Truncate only if necessary, because it changes the modification time of the file.
-        const isCut = segment === this.#segments.active && this.#truncatedBytes > 0;
-        if (isCut) await held.file.truncate(segment.sizeBytes);
+        if (this.#torn.has(segment)) await held.file.truncate(segment.sizeBytes);
         await held.file.sync();
       } finally {
         await held.release();
@@ -325,8 +393,17 @@ class Recovery {
   }
 
   #result(logStartOffset: number, endOffset: number): RecoveredLog {
-    const lostOffsets = Math.max(0, this.#options.recoveryPoint - endOffset);
-    if (lostOffsets > 0) this.#warn(`ends at ${endOffset}: ${lostOffsets} synced offsets are missing`);
+    const { name } = this.#options;
+    invariant(logStartOffset <= endOffset, 'a recovered log starts at or below its end', {
+      name,
+      logStartOffset,
+      endOffset,
+    });
+    invariant(this.#segments.active.baseOffset <= endOffset, 'a recovered log ends in its last segment', {
+      name,
+      endOffset,
+    });
+    this.#context.setLogStart(name, logStartOffset);
     if (this.#damagedBatches > 0)
       this.#warn(`has ${this.#damagedBatches} corrupt batches below the recovery point`);
     return {
@@ -335,6 +412,7 @@ class Recovery {
       endOffset,
       epochs: this.#epochs,
       producers: this.#producers,
+      manifest: this.#manifest,
       report: {
         clean: this.#options.isClean,
         scannedBytes: this.#scannedBytes,
@@ -342,7 +420,6 @@ class Recovery {
         removedSegments: this.#removedSegments,
         fault: this.#fault,
         damagedBatches: this.#damagedBatches,
-        lostOffsets,
       },
     };
   }
@@ -350,4 +427,9 @@ class Recovery {
   #warn(what: string): void {
     this.#context.warn(`The log ${this.#options.name} ${what}.`);
   }
+}
+
+/** The entry of a rolled segment whose indexes are verified when they are first used. */
+function unverified({ baseOffset, sizeBytes }: Segment, endOffset: number): StoredSegment {
+  return { baseOffset, endOffset, sizeBytes, indexes: undefined, aborted: undefined };
 }

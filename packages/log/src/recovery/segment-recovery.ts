@@ -44,7 +44,7 @@ export interface SegmentScanOptions {
 
 /**
  * Loads the indexes of a segment and keeps the entries below `offset`, so that a scan can begin at the last one. Uses empty indexes, so
- * that the scan begins at 0, if there is no such entry or the files are invalid.
+ * that the scan begins at 0, if there is no such entry or the files cannot be verified.
  */
 export async function loadTrustedIndexes(
   context: LogContext,
@@ -52,10 +52,12 @@ export async function loadTrustedIndexes(
   offset: number,
 ): Promise<void> {
   const { directory, baseOffset, sizeBytes } = segment;
-  const loaded = await loadIndexes(context.disk, directory, { baseOffset, sizeBytes, endOffset: Infinity });
+  const expected = segment.stored?.indexes;
+  const loaded =
+    expected &&
+    (await loadIndexes(context.disk, directory, { baseOffset, sizeBytes, endOffset: Infinity }, expected));
   const indexes = loaded ?? new SegmentIndexes(baseOffset);
-  const known = indexes.offsets.countBelow(offset);
-  indexes.truncateTo(known === 0 ? baseOffset : indexes.offsets.offsetAt(known - 1) + 1);
+  indexes.rewindTo(offset);
   segment.indexes = indexes;
 }
 
@@ -112,9 +114,7 @@ async function scanBatches(
       if (scan.endOffset >= options.recoveryPoint) return;
       if (!scanner.skipCorrupt()) {
         const where = `${segment.path} at byte ${scanner.position}, offset ${scan.endOffset}`;
-        const message =
-          `${where} is damaged (${scan.fault}) although everything below offset ${options.recoveryPoint} was ` +
-          'synced. The log cannot be opened: restore the file, or remove the replica so that it is copied again.';
+        const message = `${where} is damaged (${scan.fault}) although everything below offset ${options.recoveryPoint} was synced.`;
         throw new TidemarkError('CORRUPT_MESSAGE', message);
       }
       scan.damagedBatches += 1;

@@ -1,8 +1,8 @@
 // Truncates a log: at its end, for a follower whose log has diverged, or completely, to restart at another offset. Contract: the order
-// guarantees that a crash leaves either the old or the new log. First durably lower the recovery point, then remove files from newest to
+// guarantees that a crash leaves either the old or the new log. First withdraw the manifest and lower the recovery point, then remove files from newest to
 // oldest, then sync the truncated file and the directory. Appends are allowed only after that.
 
-import { DiskError } from '@tidemark/core';
+import { DiskError, invariant } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LogContext, LogState } from '../log-context.ts';
@@ -37,6 +37,8 @@ export async function truncateLog(context: LogContext, state: LogState, offset: 
     await truncateFully(context, state, state.logStartOffset);
     return;
   }
+  invariant(cut.offset <= offset, 'a truncation removes at least what was requested', { offset, cut });
+  await state.manifest.withdraw();
   await context.lowerRecoveryPoint(state.name, cut.offset, cut.offset);
   await cutting(context, state, () => cutAt(context, state, cut));
   state.epochs.truncateFromEnd(cut.offset);
@@ -52,6 +54,7 @@ async function cutAt(context: LogContext, state: LogState, cut: Cut): Promise<vo
   segment.indexes = await context.indexes.load(segment, endOffset);
   await context.indexes.retire(segment);
   await loadAborted(context, state, segment, cut.offset);
+  segment.stored = undefined;
   await removeSegmentFiles(context, segments.removeAfter(cut.index));
   // Before anything is appended to the segment: the index would hide these records.
   await removeSearchIndex(context.disk, segment);
@@ -71,6 +74,7 @@ export async function truncateFully(
   offset: number,
   baseOffset = offset,
 ): Promise<void> {
+  await state.manifest.withdraw();
   await context.lowerRecoveryPoint(state.name, Math.min(baseOffset, state.logStartOffset), offset);
   try {
     await context.saveLogStart(state.name, offset);
@@ -160,9 +164,7 @@ async function cutSegment(context: LogContext, segment: Segment, cut: Cut): Prom
   segment.file ??= await context.files.hold(segment.path);
   await segment.file.file.truncate(cut.position);
   await segment.file.file.sync();
-  const { indexes } = segment;
-  const known = indexes!.offsets.countBelow(cut.offset);
-  indexes!.truncateTo(known === 0 ? segment.baseOffset : indexes!.offsets.offsetAt(known - 1) + 1);
+  segment.indexes!.rewindTo(cut.offset);
   segment.sizeBytes = cut.position;
   // The scan from the last remaining index entry restores the largest timestamp.
   await scanSegment(context, segment, {

@@ -2,10 +2,11 @@
 // renamed, so that a crash never leaves a gap in the log. On a full disk it cannot be saved; then the segments are renamed one by one, with
 // a sync after each. Files are removed `file.delete.delay.ms` after they were renamed.
 
-import { DiskError, NO_LIMIT, type Timer } from '@tidemark/core';
+import { DiskError, invariant, NO_LIMIT, type Timer } from '@tidemark/core';
 import { hasRetention } from '../log-config.ts';
 import { isDiskFull } from '../disk/disk-failure.ts';
 import type { LogContext, LogState } from '../log-context.ts';
+import type { LogFiles } from '../log-files.ts';
 import { isExpired } from './retention.ts';
 import { removeIfThere, renameAborted, renameToDeleted } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -15,9 +16,11 @@ export class LogRetention {
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #times: TimeLookup;
+  readonly #files: LogFiles;
   readonly #timers = new Set<Timer>();
 
-  constructor(context: LogContext, state: LogState, times: TimeLookup) {
+  constructor(context: LogContext, state: LogState, times: TimeLookup, files: LogFiles) {
+    this.#files = files;
     this.#context = context;
     this.#state = state;
     this.#times = times;
@@ -95,6 +98,11 @@ export class LogRetention {
   /** Returns whether the new log start offset itself was saved. */
   async #remove(count: number, logStartOffset: number): Promise<boolean> {
     const { segments, epochs, tail } = this.#state;
+    const { name, writtenOffset } = this.#state;
+    invariant(logStartOffset <= writtenOffset, 'a log starts at or below its end', { name, logStartOffset });
+    invariant(segments.at(count)!.baseOffset <= logStartOffset, 'removed segments are below the log start', {
+      name,
+    });
     this.#state.logStartOffset = Math.max(this.#state.logStartOffset, logStartOffset);
     tail.dropRemoved(this.#state.logStartOffset);
     epochs.truncateFromStart(this.#state.logStartOffset);
@@ -106,6 +114,8 @@ export class LogRetention {
       // Retention must be able to free space on a full disk.
       isDurable = false;
     }
+    // Without the new log start offset, recovery would miss the segments that the manifest lists.
+    if (!isDurable && count > 0) await this.#state.manifest.withdraw();
     const removed = segments.removeFirst(count);
     const steps = isDurable ? [removed] : removed.map((segment) => [segment]);
     for (const step of steps) await this.#rename(step);
@@ -118,6 +128,7 @@ export class LogRetention {
   async #saveStart(): Promise<void> {
     const { name, logStartOffset } = this.#state;
     await this.#context.saveLogStart(name, logStartOffset);
+    await this.#files.saveManifest();
     this.#state.durableStartOffset = logStartOffset;
   }
 

@@ -1,5 +1,5 @@
-// Finds the end offset of an inactive segment from its last index entry and the batches after it, regardless of the segment's size.
-// Contract: the result is confirmed by the batches. Undefined if it cannot be determined without reading the whole segment.
+// Finds the end offset of an inactive segment from its last index entry and the batches after it. Contract: the result is confirmed by the
+// batches. The whole segment is read only if its index is not usable.
 
 import { DiskError, readInt32, type Disk } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
@@ -10,20 +10,33 @@ import { segmentFileName } from './segment-files.ts';
 import type { Segment } from './segment.ts';
 import { readFully } from '../disk/write-fully.ts';
 
-/** A finished segment has less data than this after its last index entry: `index.interval.bytes` plus one large batch. */
-const MAX_READ_BYTES = 8 * 1024 * 1024;
-
-/** The offset after the last batch of the segment. */
-export async function endOfSegment(context: LogContext, segment: Segment): Promise<number | undefined> {
+/** The offset after the last batch of the segment that can be found. */
+export async function endOfSegment(context: LogContext, segment: Segment): Promise<number> {
   const entry = await lastEntry(context.disk, segment);
-  if (entry === undefined || segment.sizeBytes - entry.position > MAX_READ_BYTES) return undefined;
+  const isUsable = entry !== undefined && entry.position > 0 && entry.position < segment.sizeBytes;
+  const endOffset = isUsable ? await scanToEnd(context, segment, entry) : undefined;
+  return (
+    endOffset ?? (await scanToEnd(context, segment, { offset: undefined, position: 0 })) ?? segment.baseOffset
+  );
+}
+
+interface IndexEntry {
+  readonly offset: number | undefined;
+  readonly position: number;
+}
+
+/** Undefined if there is no batch that matches the entry. */
+async function scanToEnd(
+  context: LogContext,
+  segment: Segment,
+  entry: IndexEntry,
+): Promise<number | undefined> {
   const held = await context.files.hold(segment.path);
   try {
     const options = { position: entry.position, checkCrc: false };
     const scanner = new BatchScanner(held.file, segment.sizeBytes, options);
     let endOffset: number | undefined;
-    for (let step = scanner.next(); step !== 'end'; step = scanner.next()) {
-      if (step === 'corrupt') return undefined;
+    for (let step = scanner.next(); step === 'fill' || step === 'batch'; step = scanner.next()) {
       if (step === 'fill') await scanner.fill();
       else {
         const lastOffset = batchLastOffset(scanner.bytes, scanner.at);
@@ -39,10 +52,7 @@ export async function endOfSegment(context: LogContext, segment: Segment): Promi
 }
 
 /** The last entry of the offset index, or the start of the segment if the index is empty. Undefined if there is no valid index. */
-async function lastEntry(
-  disk: Disk,
-  { directory, baseOffset }: Segment,
-): Promise<{ readonly offset: number | undefined; readonly position: number } | undefined> {
+async function lastEntry(disk: Disk, { directory, baseOffset }: Segment): Promise<IndexEntry | undefined> {
   let file;
   try {
     file = await disk.open(`${directory}/${segmentFileName(baseOffset, 'index')}`, 'read');

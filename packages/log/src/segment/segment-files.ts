@@ -12,6 +12,14 @@ export const TEMPORARY_SUFFIX = '.tmp';
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 
+/**
+ * Versions that do not update the manifest remove all `.tmp` files when they open a log. The suffix therefore ensures that no outdated
+ * manifest is left after a rollback.
+ */
+export const MANIFEST_FILE = 'manifest.tmp';
+/** Created by an operator to open a log that has lost records. Removed once the log is open. */
+export const ACCEPT_LOSS_FILE = 'accept-data-loss';
+
 export function segmentFileName(baseOffset: number, kind: SegmentFileKind): string {
   return `${String(baseOffset).padStart(20, '0')}.${kind}`;
 }
@@ -26,4 +34,20 @@ export function parseSegmentFile(
   const baseOffset = Number(match[1]);
   if (!Number.isSafeInteger(baseOffset)) return undefined;
   return { baseOffset, kind: match[2] as SegmentFileKind };
+}
+
+const OTHER_FILES = [LEADER_EPOCH_FILE, PARTITION_METADATA_FILE, MANIFEST_FILE, ACCEPT_LOSS_FILE];
+const SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX, TEMPORARY_SUFFIX];
+
+/** Whether a log can have a file of this name. */
+export function isFileOfLog(name: string): boolean {
+  const suffix = SUFFIXES.find((each) => name.endsWith(each));
+  const stem = suffix === undefined || name === MANIFEST_FILE ? name : name.slice(0, -suffix.length);
+  return OTHER_FILES.includes(stem) || parseSegmentFile(stem) !== undefined;
+}
+
+/** Whether the file was deleted or never completed, so that it can be removed. */
+export function isLeftover(name: string): boolean {
+  const hasSuffix = name.endsWith(DELETED_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX);
+  return hasSuffix && name !== MANIFEST_FILE && isFileOfLog(name);
 }

@@ -5,6 +5,8 @@ import type { Segment } from './segment.ts';
 
 export class SegmentList {
   readonly #segments: Segment[] = [];
+  /** Rises whenever segments are removed or replaced, which moves the others to new positions. */
+  version = 0;
 
   get count(): number {
     return this.#segments.length;
@@ -80,16 +82,22 @@ export class SegmentList {
   /** Replaces the consecutive segments `old` by one. */
   replace(old: readonly Segment[], segment: Segment): void {
     invariant(this.isRun(old), 'segments to replace are in the list');
+    invariant(segment.baseOffset === old[0]!.baseOffset, 'a cleaned segment keeps the base offset');
+    invariant(old.at(-1) !== this.active, 'the active segment is not cleaned');
+    this.version += 1;
     this.#segments.splice(this.#segments.indexOf(old[0]!), old.length, segment);
   }
 
   /** Removes and returns the first `count` segments. */
   removeFirst(count: number): Segment[] {
+    invariant(count < this.count, 'retention keeps the active segment', { count });
+    if (count > 0) this.version += 1;
     return this.#segments.splice(0, count);
   }
 
   /** Removes and returns all segments after `index`. */
   removeAfter(index: number): Segment[] {
+    this.version += 1;
     return this.#segments.splice(index + 1);
   }
 }

@@ -6,6 +6,7 @@ import { isCompacted, maxSegmentMs, type LogConfig } from '../log-config.ts';
 import type { HeldFile } from '../disk/open-files.ts';
 import { segmentFileName } from './segment-files.ts';
 import { SegmentIndexes } from '../index/segment-indexes.ts';
+import type { StoredSegment } from '../recovery/manifest.ts';
 import { AbortedIndex } from '../transaction/aborted-index.ts';
 
 /** Index offsets are int32, relative to the base offset of the segment. */
@@ -53,6 +54,8 @@ export class Segment {
    * the log file cannot be read completely.
    */
   searchIndexFile: 'none' | 'valid' | 'invalid' | 'impossible' = 'none';
+  /** The segment's entry for the manifest. Undefined until its indexes are written, and again after a truncation. */
+  stored: StoredSegment | undefined;
   /** Set while there is data to write or sync. */
   file: HeldFile | undefined;
   /** `.swap` while a cleaned segment does not have its final name yet. */
@@ -120,6 +123,7 @@ export class Segment {
    * still contains the old one.
    */
   account(lastOffset: number, headerMaxTimestamp: number, sizeBytes: number, recordCount: number): void {
+    invariant(lastOffset >= this.baseOffset, 'a batch is not below its segment');
     const maxTimestamp = recordCount === 0 ? -1 : headerMaxTimestamp;
     if (recordCount > 0 && maxTimestamp < 0) this.hasUntimed = true;
     if (this.maxTimestamp === undefined || maxTimestamp > this.maxTimestamp) {

@@ -1,10 +1,12 @@
 // The aborted transactions whose markers are in one segment (`.txnindex`, Kafka's TransactionIndex). Contract: entries are in the order of
 // their markers. The file exists only if the segment has had an entry. `persist` writes only entries below the given offset, so that the
 // file never refers to markers that a crash can remove. Segments that are written to, or not persisted yet, have their entries in memory.
+// A file, or the lack of one, counts only if it matches the checksum in the manifest.
 
-import { invariant, type Disk, type DiskFile } from '@tidemark/core';
+import { DiskError, invariant, type Disk, type DiskFile } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
 import { readFully } from '../disk/write-fully.ts';
+import { checksumOf, startsWith, type Checksum } from '../index/checksum.ts';
 import { IndexEntries } from '../index/index-entries.ts';
 import { persistEntries } from '../index/persist-entries.ts';
 import { segmentFileName } from '../segment/segment-files.ts';
@@ -28,8 +30,17 @@ export interface AbortedRange {
   readonly upTo: number;
 }
 
-/** `complete`: no later segment can have more entries for the range. `damaged`: the file must be rebuilt. */
+/** `complete`: no later segment can have more entries for the range. `damaged`: the index must be rebuilt. */
 export type AbortedSearch = 'complete' | 'unfinished' | 'damaged';
+
+const NO_ENTRIES = checksumOf(new Uint8Array(0));
+
+/** The index of a segment that was found on disk. */
+export interface FoundIndex {
+  readonly hasFile: boolean;
+  /** Undefined if the manifest has none. */
+  readonly checksum: Checksum | undefined;
+}
 
 export class AbortedIndex {
   readonly #directory: string;
@@ -41,12 +52,32 @@ export class AbortedIndex {
   /** The file may contain more entries, which were truncated in memory since. */
   #hasLonger = false;
   #isStored: boolean;
+  /** Of the entries that the file must have. Undefined if they are not known. */
+  #checksum: Checksum | undefined;
+  /** `memory`: `#entries` are complete. `file`: they are only in the file, which matched its checksum. `unverified`: it may not. */
+  #source: 'memory' | 'file' | 'unverified';
+  /** Set while the index is rebuilt from the log. */
+  rebuilding: Promise<void> | undefined;
+  /** First offset of the oldest transaction that is open where the segment begins; Infinity if there is none, -1 if it is not known. */
+  firstOpenOffset = -1;
 
-  /** `isStored`: the segment has a `.txnindex` file. */
-  constructor(directory: string, baseOffset: number, isStored = false) {
+  /** Without `found`, the segment is new. */
+  constructor(directory: string, baseOffset: number, found?: FoundIndex) {
     this.#directory = directory;
     this.#baseOffset = baseOffset;
-    this.#isStored = isStored;
+    this.#isStored = found?.hasFile ?? false;
+    this.#checksum = found === undefined ? NO_ENTRIES : found.checksum;
+    this.#source = this.#checksum?.[0] === 0 && !this.#isStored ? 'memory' : 'unverified';
+  }
+
+  /** Whether it is known what the file must contain. If so, a file that must be rebuilt was damaged. */
+  get hasChecksum(): boolean {
+    return this.#checksum !== undefined;
+  }
+
+  /** Whether the entries come from the log and are not persisted yet. */
+  get isRebuilt(): boolean {
+    return this.isLoaded && !this.hasChecksum;
   }
 
   /** Whether there is a file. */
@@ -56,12 +87,12 @@ export class AbortedIndex {
 
   /** False if the segment certainly has no aborted transactions. */
   get mayHaveEntries(): boolean {
-    return this.#entries === undefined ? this.#isStored : this.#entries.count > 0;
+    return !this.isLoaded || this.count > 0;
   }
 
   /** Whether `collect` is synchronous. */
   get isLoaded(): boolean {
-    return this.#entries !== undefined || !this.#isStored;
+    return this.#source === 'memory';
   }
 
   /** Number of entries in memory. */
@@ -77,6 +108,10 @@ export class AbortedIndex {
     invariant(this.isLoaded, 'the index of a written segment is in memory');
     this.#entries ??= new IndexEntries(ENTRY_BYTES);
     const at = this.#entries.add();
+    const previous = at === 0 ? this.#baseOffset - 1 : lastOffsetAt(this.#entries.bytes, at - ENTRY_BYTES);
+    invariant(aborted.lastOffset > previous, 'abort markers are indexed in order, in their segment', {
+      aborted,
+    });
     writeAbortedTransaction(this.#entries.bytes, at, aborted);
   }
 
@@ -87,6 +122,7 @@ export class AbortedIndex {
 
   /** Removes the entries with markers at or above `offset`. They must be in memory. */
   truncateTo(offset: number): void {
+    invariant(this.isLoaded, 'the index of a truncated segment is in memory');
     if (this.#entries === undefined) return;
     const count = this.#countBelow(offset);
     this.#entries.count = count;
@@ -100,41 +136,53 @@ export class AbortedIndex {
     this.#entries = this.#isStored || entries.length > 0 ? new IndexEntries(ENTRY_BYTES) : undefined;
     this.#persisted = this.#isStored ? -1 : 0;
     this.#hasLonger = false;
+    this.#checksum = undefined;
+    this.#source = 'memory';
     for (const aborted of entries) this.add(aborted);
   }
 
-  /** Loads the entries into memory, because the segment will be written to. Returns false if the file is damaged. */
+  /** Loads the entries into memory, because the segment will be written to. Returns false if they must be rebuilt. */
   async load(disk: Disk): Promise<boolean> {
+    if (this.#source === 'memory') return true;
+    const bytes = await this.#readVerified(disk);
+    // A rebuild may have ended in the meantime.
     if (this.isLoaded) return true;
-    const bytes = (await readWholeFile(disk, this.#path, MAX_FILE_BYTES)) ?? new Uint8Array(0);
-    const entries = new IndexEntries(ENTRY_BYTES, bytes);
-    if (!areSane(bytes, entries.count, this.#baseOffset - 1)) return false;
-    this.#entries = entries;
-    this.#persisted = entries.count;
-    this.#hasLonger = bytes.length % ENTRY_BYTES !== 0;
+    if (bytes === undefined) return false;
+    this.#entries = new IndexEntries(ENTRY_BYTES, bytes.subarray(0, this.#checksum![0]));
+    this.#persisted = this.#entries.count;
+    this.#hasLonger = bytes.length > this.#checksum![0];
+    this.#source = 'memory';
     return true;
   }
 
-  /** Writes the missing entries below `offset` and syncs them. Rejects with the disk's error. */
-  async persist(disk: Disk, offset: number): Promise<void> {
-    if (this.#entries === undefined) return;
+  /** Writes the missing entries below `offset` and syncs them. Resolves with their checksum. Rejects with the disk's error. */
+  async persist(disk: Disk, offset: number): Promise<Checksum | undefined> {
+    if (!this.isLoaded) return this.#checksum;
+    if (this.#entries === undefined) return (this.#checksum = NO_ENTRIES);
     const count = this.#countBelow(offset);
     const [persisted, isNew] = [this.#persisted, this.#persisted < 0 || !this.#isStored];
-    if (count === persisted && !this.#hasLonger) return;
-    // Treat the file as invalid until the write has succeeded.
-    this.#persisted = -1;
-    this.#isStored = true;
-    await persistEntries(disk, this.#path, this.#entries, persisted, count);
-    // Unlike the other indexes, a missing file looks like one without entries.
-    if (isNew) await disk.syncDirectory(this.#directory);
-    this.#persisted = count;
-    this.#hasLonger = false;
+    const isWritten = count === persisted && !this.#hasLonger;
+    if (isWritten && this.#checksum !== undefined) return this.#checksum;
+    const checksum = checksumOf(this.#entries.slice(0, count));
+    if (!isWritten) {
+      // Treat the file as invalid until the write has succeeded.
+      this.#persisted = -1;
+      this.#isStored = true;
+      await persistEntries(disk, this.#path, this.#entries, persisted, count);
+      // To Kafka's tools and to earlier versions, a missing file looks like one without entries.
+      if (isNew) await disk.syncDirectory(this.#directory);
+      this.#persisted = count;
+      this.#hasLonger = false;
+    }
+    return (this.#checksum = checksum);
   }
 
   /** Releases the memory if the file contains everything. */
   release(): void {
     const isComplete = this.#entries?.count === this.#persisted && !this.#hasLonger;
-    if (isComplete && this.#isStored) this.#entries = undefined;
+    if (!isComplete || this.count === 0) return;
+    this.#entries = undefined;
+    this.#source = 'file';
   }
 
   /** Adds the transactions of the range to `found`. Synchronous if the entries are in memory. */
@@ -143,20 +191,40 @@ export class AbortedIndex {
     range: AbortedRange,
     found: AbortedTransaction[],
   ): AbortedSearch | Promise<AbortedSearch> {
+    if (!this.isLoaded) return this.#collectStored(disk, range, found);
     const entries = this.#entries;
-    if (entries === undefined) return this.#isStored ? this.#collectStored(disk, range, found) : 'unfinished';
+    if (entries === undefined) return 'unfinished';
     return collectFrom(entries.bytes, this.#countBelow(range.from), entries.count, range, found);
   }
 
+  /** Undefined unless the file begins with the expected entries. */
+  async #readVerified(disk: Disk): Promise<Uint8Array | undefined> {
+    const checksum = this.#checksum;
+    if (checksum === undefined) return undefined;
+    const bytes = await readWholeFile(disk, this.#path, MAX_FILE_BYTES);
+    return bytes !== undefined && startsWith(bytes, checksum) ? bytes : undefined;
+  }
+
   async #collectStored(disk: Disk, range: AbortedRange, found: AbortedTransaction[]): Promise<AbortedSearch> {
-    const file = await disk.open(this.#path, 'read');
+    const count = (this.#checksum?.[0] ?? 0) / ENTRY_BYTES;
+    if (this.#source === 'unverified') {
+      const bytes = await this.#readVerified(disk);
+      if (bytes === undefined) return 'damaged';
+      if (!this.isLoaded) this.#source = 'file';
+    }
+    let file: DiskFile;
     try {
-      const count = Math.floor((await file.sizeBytes()) / ENTRY_BYTES);
+      file = await disk.open(this.#path, 'read');
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'ENOENT') return 'damaged';
+      throw error;
+    }
+    try {
       let previous = this.#baseOffset - 1;
       for (let entry = await searchFile(file, count, range.from); entry < count; entry += CHUNK_ENTRIES) {
         const bytes = new Uint8Array(Math.min(CHUNK_ENTRIES, count - entry) * ENTRY_BYTES);
         const read = Math.floor((await readFully(file, bytes, entry * ENTRY_BYTES)) / ENTRY_BYTES);
-        if (read === 0 || !areSane(bytes, read, previous)) return 'damaged';
+        if (read * ENTRY_BYTES < bytes.length || !areSane(bytes, read, previous)) return 'damaged';
         if (collectFrom(bytes, 0, read, range, found) === 'complete') return 'complete';
         previous = lastOffsetAt(bytes, (read - 1) * ENTRY_BYTES);
       }

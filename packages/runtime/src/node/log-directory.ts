@@ -6,15 +6,13 @@ import { METADATA_LOG_NAME } from '../metadata-batch.ts';
 import { checkMetaProperties, createMetaProperties, type MetaProperties } from './meta-properties.ts';
 import type { NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
-import { StartupError } from './startup-error.ts';
+import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
 
 /** Name of the metadata store's folder in `log.dirs`. */
 export const METADATA_STORE_NAME = 'metadata';
 /** The log directory itself, relative to the Disk's root. */
 const ROOT = '.';
 const PROGRESS_EVERY_MS = 1_000;
-const RESTORE_OR_EMPTY =
-  'restore it from a backup or, if other nodes have the data, empty the directory so that this node copies it again';
 
 export interface FoundDirectory {
   readonly meta: MetaProperties;
@@ -42,6 +40,12 @@ export async function checkDirectory(
   }
   if (meta !== undefined) {
     return { meta, isEmptied: !names.includes(METADATA_LOG_NAME) && !names.includes(METADATA_STORE_NAME) };
+  }
+  if (names.includes(METADATA_LOG_NAME)) {
+    throw new StartupError(
+      `the directory ${directory} has data but no meta.properties, which identifies its node and cluster`,
+      RESTORE_OR_EMPTY,
+    );
   }
   // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
   if (initialClusterId(config) === '' && nodeRole(config).membership !== 'alone') {
@@ -82,10 +86,13 @@ export async function identityOf(
   ports: NodePorts,
   config: BrokerConfig,
   known: FoundDirectory | undefined,
+  folder: LogFolder,
 ): Promise<MetaProperties> {
   if (known?.isEmptied === false) return known.meta;
   const clusterId = known?.meta.clusterId ?? initialClusterId(config);
   const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
+  // The cluster expects no records from the new ID.
+  for (const { name } of folder.listMissingPartitions()) await folder.deletePartition(name);
   if (known !== undefined) {
     ports.log.warn(
       { directoryId: made.directoryId, before: known.meta.directoryId },

@@ -4,6 +4,7 @@
 import {
   decodeUtf8,
   encodeUtf8,
+  isTopicId,
   METADATA_VERSION,
   METADATA_VERSION_LEVEL,
   topicIdFromBytes,
@@ -59,7 +60,14 @@ function parse(text: string, folder: string): MetaProperties {
       'restore the file from a backup, or set log.dirs to another directory',
     );
   }
-  return { clusterId: read('cluster.id'), nodeId, directoryId: read('directory.id'), metadataVersion };
+  const directoryId = read('directory.id');
+  if (!isTopicId(directoryId)) {
+    throw new StartupError(
+      `${folder}/${META_PROPERTIES} has directory.id=${directoryId}, which is not a UUID`,
+      'restore the file from a backup, or set log.dirs to another directory',
+    );
+  }
+  return { clusterId: read('cluster.id'), nodeId, directoryId, metadataVersion };
 }
 
 /** Returns undefined if the folder has no such file. Throws `StartupError` if it cannot be used. */

@@ -12,14 +12,16 @@ import {
   type KeyValueStore,
   type NodeId,
 } from '@tidemark/core';
-import type { LogFolder } from '@tidemark/log';
+import { saysDataLost, type LogConfig, type LogFolder, type PartitionLog } from '@tidemark/log';
 import type { RaftObserver } from '@tidemark/raft';
 import { METADATA_LOG_NAME, METADATA_TOPIC_ID } from '../metadata-batch.ts';
 import { MetadataNode } from '../metadata-node.ts';
 import { PeerDirectory, type VoterAddress } from '../peer-directory.ts';
+import { HardStateCopy } from '../quorum/hard-state-copy.ts';
 import type { MetaProperties } from './meta-properties.ts';
 import type { NodeLog, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
+import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
 import { discoverVoters } from './voter-discovery.ts';
 
 export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
@@ -33,7 +35,7 @@ export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
 const TOLD_EVERY_MS = 60_000;
 
 export async function openMetadata(
-  { clock, prng, log, failure, observer, advertised, identifyPeer }: NodePorts,
+  { clock, prng, disk, log, failure, observer, advertised, identifyPeer }: NodePorts,
   { config, metadata: settings, metadataLog }: NodeSettings,
   { identity, folder, store, openNetwork, onDiskFull }: MetadataParts,
 ): Promise<MetadataNode> {
@@ -52,7 +54,7 @@ export async function openMetadata(
         }));
   const directory = new PeerDirectory(configuredVoters);
   const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
-  const partition = await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, metadataLog);
+  const partition = await openMetadataLog(folder, metadataLog, role.isController, log);
   const network = openNetwork(directory);
   // The network must be open first: other nodes, and this one, ask it for its ID.
   if (role.bootstrapServers.length > 0) {
@@ -78,6 +80,7 @@ export async function openMetadata(
     isController: role.isController,
     broker: role.isBroker ? (identity.nodeId as BrokerId) : undefined,
     log: partition,
+    hardStateCopy: new HardStateCopy(disk),
     controller: new Controller(config),
     observer: loggingObserver(log, observer.raft),
     onWaiting: (missing) =>
@@ -99,6 +102,31 @@ export async function openMetadata(
     hasRoom: () => folder.hasRoom(),
     onDiskFull: diskFullLogger(clock, log, onDiskFull),
   });
+}
+
+/** A node that cannot vote replaces a log that has lost records. The quorum may have counted on those of a controller. */
+export async function openMetadataLog(
+  folder: LogFolder,
+  config: LogConfig,
+  isController: boolean,
+  log: Pick<NodeLog, 'warn'>,
+): Promise<PartitionLog> {
+  try {
+    return await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
+  } catch (cause) {
+    if (!saysDataLost(cause)) throw cause;
+    if (isController) {
+      throw new StartupError(
+        `the metadata log of this controller is incomplete (${cause.detail})`,
+        RESTORE_OR_EMPTY,
+        { cause },
+      );
+    }
+    log.warn({ err: cause }, 'the metadata log is incomplete and is copied again');
+  }
+  await folder.setAside(METADATA_LOG_NAME);
+  await folder.deletePartition(METADATA_LOG_NAME);
+  return folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
 }
 
 function loggingObserver(log: NodeLog, observer: RaftObserver | undefined): RaftObserver {

@@ -89,7 +89,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     onDiskFull,
   });
   parts.folder = folder;
-  const identity = await identityOf(ports, config, known);
+  const identity = await identityOf(ports, config, known, folder);
   const { clusterId } = identity;
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');

@@ -1,5 +1,9 @@
 // The reason why a broker refuses to start, with a suggested fix. The process prints it as one line and exits with code 1.
 
+/** The remedy for lost metadata. */
+export const RESTORE_OR_EMPTY =
+  'restore it from a backup or, if other nodes have the data, empty the directory so that this node copies it again';
+
 export class StartupError extends Error {
   override readonly name = 'StartupError';
   readonly remedy: string;

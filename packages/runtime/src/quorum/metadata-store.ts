@@ -28,6 +28,7 @@ import {
   type LogPosition,
   type VoterSet,
 } from '@tidemark/raft';
+import type { HardStateCopy } from './hard-state-copy.ts';
 import type { MetadataRoom } from './metadata-room.ts';
 import { NEVER_RECOVERED, recoveriesCodec, type Membership, type RecoveryState } from './recovery-history.ts';
 
@@ -69,8 +70,10 @@ const READ_BYTES = 1024 * 1024;
 export class MetadataStore {
   readonly #store: KeyValueStore;
   readonly #room: Pick<MetadataRoom, 'persist'>;
+  readonly #copy: HardStateCopy | undefined;
 
-  constructor(store: KeyValueStore, room: Pick<MetadataRoom, 'persist'>) {
+  constructor(store: KeyValueStore, room: Pick<MetadataRoom, 'persist'>, copy?: HardStateCopy) {
+    this.#copy = copy;
     this.#store = store;
     this.#room = room;
   }
@@ -78,7 +81,14 @@ export class MetadataStore {
   /** Undefined in a new store. Rejects with TidemarkError when the state cannot be read. */
   async loadHardState(): Promise<HardState | undefined> {
     const state = await this.#load(HARD_STATE_KEY, hardStateCodec, 'hard state');
-    return state === undefined ? undefined : { term: state.term, vote: state.vote };
+    if (state === undefined) return undefined;
+    const copy = decoded(await this.#copy?.read(), hardStateCodec, 'copy of the hard state') ?? state;
+    const isLost =
+      copy.term > state.term ||
+      (copy.term === state.term && state.vote === undefined && copy.vote !== undefined);
+    const { term, vote } = isLost ? copy : state;
+    if (isLost) await this.saveHardState({ term, vote });
+    return { term, vote };
   }
 
   async loadImageState(): Promise<ImageState> {
@@ -108,8 +118,10 @@ export class MetadataStore {
   }
 
   /** Resolves when the state is durable. */
-  saveHardState(state: HardState): Promise<void> {
-    return this.#write([{ key: HARD_STATE_KEY, value: encoded(hardStateCodec, state) }], true);
+  async saveHardState(state: HardState): Promise<void> {
+    const value = encoded(hardStateCodec, state);
+    await this.#write([{ key: HARD_STATE_KEY, value }], true);
+    await this.#copy?.write(value);
   }
 
   /** Stores the voters of the initial formation and an initial hard state, which make this replica a member of the quorum. Durable. */
@@ -157,22 +169,25 @@ export class MetadataStore {
   }
 
   async #load<T extends object>(key: Uint8Array, codec: FieldCodec<T>, what: string): Promise<T | undefined> {
-    const bytes = await this.#store.get(key);
-    if (bytes === undefined) return undefined;
-    const reader = new FieldReader(bytes);
-    try {
-      const version = reader.unsigned();
-      if (version === STORED_STATE_VERSION) return codec.read(reader);
-      throw new TidemarkError(
-        'UNSUPPORTED_VERSION',
-        `The ${what} in the data directory has version ${version}, which this version does not support. Start the node with the newer version.`,
-      );
-    } catch (error) {
-      if (!(error instanceof MalformedRecord)) throw error;
-      throw TidemarkError.from(
-        failure('CORRUPT_MESSAGE', `The ${what} in the data directory ${error.message}.`),
-      );
-    }
+    return decoded(await this.#store.get(key), codec, what);
+  }
+}
+
+function decoded<T>(bytes: Uint8Array | undefined, codec: FieldCodec<T>, what: string): T | undefined {
+  if (bytes === undefined) return undefined;
+  const reader = new FieldReader(bytes);
+  try {
+    const version = reader.unsigned();
+    if (version === STORED_STATE_VERSION) return codec.read(reader);
+    throw new TidemarkError(
+      'UNSUPPORTED_VERSION',
+      `The ${what} in the data directory has version ${version}, which this version does not support. Start the node with the newer version.`,
+    );
+  } catch (error) {
+    if (!(error instanceof MalformedRecord)) throw error;
+    throw TidemarkError.from(
+      failure('CORRUPT_MESSAGE', `The ${what} in the data directory ${error.message}.`),
+    );
   }
 }
 

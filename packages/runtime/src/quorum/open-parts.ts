@@ -39,7 +39,7 @@ export async function openParts(options: MetadataNodeOptions, onRoomLost: () => 
       onRoomLost();
     },
   });
-  const store = new MetadataStore(options.store, room);
+  const store = new MetadataStore(options.store, room, options.hardStateCopy);
   const router = new PeerRouter(options.network);
   const formation = new Formation({
     self,

@@ -1,0 +1,175 @@
+// The partition directories of a log folder, and which of them the folder has created. Contract: only those are ever deleted; others are
+// left alone, or renamed if their name is needed. A directory that was created and is gone is lost, not new.
+
+import { TidemarkError, type Disk, type TopicId } from '@tidemark/core';
+import type { FolderCheckpoints } from './disk/folder-checkpoints.ts';
+import type { FolderContext } from './folder-context.ts';
+import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
+import {
+  isDeletedFolderName,
+  isRenamedFrom,
+  parsePartitionName,
+  renamedFolderName,
+  type PartitionName,
+} from './partition-name.ts';
+import { lostData } from './recovery/lost-data.ts';
+import { ACCEPT_LOSS_FILE, isFileOfLog, parseSegmentFile } from './segment/segment-files.ts';
+
+/** A partition that has a directory in this folder, or has lost it. It need not be open. */
+export interface HostedPartition extends PartitionName {
+  readonly name: string;
+  /** Undefined if it is recorded neither in the directory nor in the folder. */
+  readonly topicId: TopicId | undefined;
+}
+
+export class PartitionDirectories {
+  readonly #context: FolderContext;
+  readonly #disk: Disk;
+  readonly #checkpoints: FolderCheckpoints;
+  readonly #root: string;
+  readonly #newId: () => string;
+  /** The directories that exist, with the topic ID in their `partition.metadata`. */
+  readonly #found = new Map<string, TopicId | undefined>();
+
+  /** `newId` returns a unique word for the name of a renamed directory. */
+  constructor(context: FolderContext, root: string, newId: () => string) {
+    this.#context = context;
+    this.#disk = context.disk;
+    this.#checkpoints = context.checkpoints;
+    this.#root = root;
+    this.#newId = newId;
+  }
+
+  /** Finds the directories, and completes interrupted deletions. */
+  async load(): Promise<void> {
+    const deleted: string[] = [];
+    for (const { name, kind } of await this.#disk.list(this.#root)) {
+      if (kind !== 'directory') continue;
+      if (parsePartitionName(name) !== undefined) {
+        this.#found.set(name, await readPartitionMetadata(this.#disk, this.#pathOf(name)));
+      } else if (isDeletedFolderName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);
+    }
+    if (deleted.length === 0) return;
+    // A crash after the rename has left their entries.
+    for (const { name } of this.missing()) {
+      if (deleted.some((each) => isRenamedFrom(each, name))) this.#checkpoints.forget(name);
+    }
+    await this.#saveCheckpoints();
+    for (const name of deleted) await this.#disk.removeTree(this.#pathOf(name));
+  }
+
+  has(name: string): boolean {
+    return this.#found.has(name);
+  }
+
+  topicIdOf(name: string): TopicId | undefined {
+    return this.#found.has(name)
+      ? (this.#found.get(name) ?? this.#checkpoints.topicIds.get(name))
+      : undefined;
+  }
+
+  existing(): HostedPartition[] {
+    return [...this.#found.keys()].map((name) => hosted(name, this.topicIdOf(name)));
+  }
+
+  /** The partitions that the checkpoints know, but that have no directory. */
+  missing(): HostedPartition[] {
+    const { topicIds, recoveryPoints } = this.#checkpoints;
+    const names = new Set([...topicIds.names(), ...recoveryPoints.names()]);
+    return [...names].filter((name) => !this.has(name)).map((name) => hosted(name, topicIds.get(name)));
+  }
+
+  /**
+   * Creates the partition's directory, or checks that it belongs to the topic. `isClean`: the recovery points are the log end offsets.
+   * Resolves with whether an operator has accepted the loss of records.
+   */
+  async claim(name: string, topicId: TopicId, isClean: boolean): Promise<boolean> {
+    const { topicIds, recoveryPoints } = this.#checkpoints;
+    const path = this.#pathOf(name);
+    const exists = (await this.#disk.stat(path)) !== undefined;
+    if (!exists) this.#found.delete(name);
+    const files = exists ? (await this.#disk.list(path)).map((entry) => entry.name) : [];
+    const acceptsLoss = files.includes(ACCEPT_LOSS_FILE);
+    const found = exists ? await readPartitionMetadata(this.#disk, path) : undefined;
+    if (found !== undefined && found !== topicId) {
+      const message = `The folder ${name} belongs to the topic with id ${found}, not ${topicId}.`;
+      throw new TidemarkError('INCONSISTENT_TOPIC_ID', message);
+    }
+    if (found === undefined) {
+      const [known, recoveryPoint] = [topicIds.get(name), recoveryPoints.get(name)];
+      const isKnown = known === undefined ? recoveryPoint !== undefined : known === topicId;
+      const hasSegments = files.some((file) => parseSegmentFile(file)?.kind === 'log');
+      const wasEmpty = recoveryPoint === 0 && (isClean || known === undefined);
+      if (isKnown && !exists && !wasEmpty) throw lostData(name, 'has lost its directory');
+      if (isKnown && exists)
+        this.#context.warn(`The partition.metadata of ${name} is missing or damaged and is written again.`);
+      else if (!hasSegments) await this.#create(name, files);
+      else if (!acceptsLoss)
+        throw lostData(name, 'has segments of an unknown topic: partition.metadata is missing or damaged');
+      await writePartitionMetadata(this.#disk, path, topicId);
+    }
+    this.#found.set(name, topicId);
+    // Only now: an entry means that the directory has existed.
+    topicIds.set(name, topicId);
+    await this.#context.attempt('The list of partitions', () => topicIds.save());
+    return acceptsLoss;
+  }
+
+  /** Whether this folder has created the directory. */
+  async isOwn(name: string): Promise<boolean> {
+    const { topicIds, recoveryPoints } = this.#checkpoints;
+    const [found, known] = [this.#found.get(name), topicIds.get(name)];
+    if (known !== undefined) return found === undefined ? this.#hasOnlyLogFiles(name) : found === known;
+    // Created by a version without the list. Only logs that were open in this folder have a recovery point.
+    return found !== undefined && !topicIds.isDamaged && recoveryPoints.get(name) !== undefined;
+  }
+
+  /** Durably gives the directory a name that is not that of a partition, and returns the new path. */
+  async rename(name: string, kind: 'delete' | 'stray'): Promise<string> {
+    const target = this.#pathOf(renamedFolderName(name, this.#newId(), kind));
+    await this.#disk.rename(this.#pathOf(name), target);
+    this.#found.delete(name);
+    // Drop cached file handles, so that the next log of this name does not use the old files.
+    await this.#context.files.forgetIn(this.#pathOf(name));
+    await this.#disk.syncDirectory(this.#root);
+    if (kind === 'stray') {
+      this.#context.warn(
+        `The directory ${name} was renamed to ${target}. Delete it when you no longer need it.`,
+      );
+    }
+    return target;
+  }
+
+  /** Removes the entries of a partition without a directory, so that it is new if it is opened again. */
+  async forget(name: string): Promise<void> {
+    this.#checkpoints.forget(name);
+    await this.#saveCheckpoints();
+  }
+
+  /** `files` are in a directory of this name that is not a log. */
+  async #create(name: string, files: readonly string[]): Promise<void> {
+    if (!files.every(isFileOfLog)) await this.rename(name, 'stray');
+    await this.#disk.makeDirectory(this.#pathOf(name));
+    // Remove checkpoints of a deleted partition with the same name.
+    this.#checkpoints.forget(name);
+    await this.#checkpoints.saveForgotten();
+  }
+
+  async #hasOnlyLogFiles(name: string): Promise<boolean> {
+    return (await this.#disk.list(this.#pathOf(name))).every((entry) => isFileOfLog(entry.name));
+  }
+
+  async #saveCheckpoints(): Promise<void> {
+    await this.#context.attempt('The checkpoints', () => this.#checkpoints.save());
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#root}/${name}`;
+  }
+}
+
+const hosted = (name: string, topicId: TopicId | undefined): HostedPartition => ({
+  name,
+  ...parsePartitionName(name)!,
+  topicId,
+});

@@ -1,0 +1,97 @@
+// The manifest of a log lists what its directory must contain, so that recovery can tell a lost file from one that never existed. Contract:
+// it may lag behind the log, but never claims more than is durable. It is therefore withdrawn before a listed segment is cut or replaced.
+// Without a manifest, the indexes are verified against the log.
+
+import { decodeUtf8, DiskError, encodeUtf8 } from '@tidemark/core';
+import { crc32c } from '@tidemark/record';
+import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
+import type { Checksum } from '../index/checksum.ts';
+import type { IndexChecksums } from '../index/segment-indexes.ts';
+import type { LogContext, LogState } from '../log-context.ts';
+import { MANIFEST_FILE } from '../segment/segment-files.ts';
+import { removeIfThere } from '../segment/segment-removal.ts';
+
+/** What is known to be on disk of one segment. */
+export interface StoredSegment {
+  readonly baseOffset: number;
+  /** The checksums cover the entries below this offset. */
+  readonly endOffset: number;
+  /** Size of the log file. Undefined if the segment may have grown beyond `endOffset`. */
+  readonly sizeBytes: number | undefined;
+  /** Undefined if the files have not been verified. */
+  readonly indexes: IndexChecksums | undefined;
+  readonly aborted: Checksum | undefined;
+}
+
+export interface Manifest {
+  /** A copy of the partition's entry in `log-start-offset-checkpoint`. */
+  readonly logStartOffset: number;
+  /** The log is synced at least up to here. */
+  readonly flushedOffset: number;
+  readonly segments: readonly StoredSegment[];
+}
+
+const VERSION = 1;
+const MAX_FILE_BYTES = 256 * 1024 * 1024;
+
+/** The file has two lines: the version with the CRC32C of the rest, and the manifest as JSON. */
+const headerOf = (body: string): string => `${VERSION} ${crc32c(encodeUtf8(body))}\n`;
+
+/** The manifest file of one log. */
+export class ManifestFile {
+  readonly #context: LogContext;
+  readonly #directory: string;
+  /** The first line of the file: empty if it is not known, undefined if there is no file. */
+  #header: string | undefined;
+
+  constructor(context: LogContext, directory: string) {
+    this.#context = context;
+    this.#directory = directory;
+  }
+
+  async load(): Promise<Manifest | 'missing' | 'damaged'> {
+    const bytes = await readWholeFile(this.#context.disk, this.#path, MAX_FILE_BYTES);
+    if (bytes === undefined) return 'missing';
+    const text = decodeUtf8(bytes);
+    const body = text.slice(text.indexOf('\n') + 1);
+    const header = headerOf(body);
+    const isIntact = text === header + body;
+    this.#header = isIntact ? header : '';
+    return isIntact ? (JSON.parse(body) as Manifest) : 'damaged';
+  }
+
+  /** Writes the file if it has changed. Rejects with the disk's error; the old file is then still true. */
+  async save({ name, segments, logStartOffset, flushedOffset }: LogState): Promise<void> {
+    const stored = segments.all().flatMap((segment) => segment.stored ?? []);
+    // The first batch of an empty log may begin below its start. If that batch is torn, recovery must not take it for synced.
+    const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;
+    const manifest: Manifest = { logStartOffset, flushedOffset: syncedOffset, segments: stored };
+    const body = `${JSON.stringify(manifest)}\n`;
+    const header = headerOf(body);
+    if (header === this.#header || (this.#header === undefined && flushedOffset === 0)) return;
+    // A log with a manifest has an entry there, so that recovery notices if both copies of the log start offset are lost.
+    await this.#context.saveLogStart(name, logStartOffset);
+    this.#header = '';
+    await replaceFile(this.#context.disk, this.#directory, MANIFEST_FILE, encodeUtf8(header + body));
+    this.#header = header;
+  }
+
+  /** Durably removes the file, which also works on a full disk. Other errors take the folder offline. */
+  async withdraw(): Promise<void> {
+    if (this.#header === undefined) return;
+    const { disk } = this.#context;
+    this.#header = '';
+    try {
+      await removeIfThere(disk, this.#path);
+      await disk.syncDirectory(this.#directory);
+    } catch (error) {
+      if (error instanceof DiskError) this.#context.judge(error);
+      throw error;
+    }
+    this.#header = undefined;
+  }
+
+  get #path(): string {
+    return `${this.#directory}/${MANIFEST_FILE}`;
+  }
+}
