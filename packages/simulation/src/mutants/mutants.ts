@@ -3,6 +3,7 @@
 
 import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
+import { fileMutants } from './file-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import { type Mutant } from './mutant.ts';
@@ -123,6 +124,7 @@ export const mutants: readonly Mutant[] = [
   ...reachabilityMutants,
   ...upkeepMutants,
   ...outageMutants,
+  ...fileMutants,
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,

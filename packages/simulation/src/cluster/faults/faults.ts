@@ -7,6 +7,7 @@ import { type DiskOperation } from '../../ports/disk-step.ts';
 import { type NetworkFaults } from '../../ports/sim-network.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type EndMode } from '../nodes/sim-host.ts';
+import { damagedKinds, type DamagedKind } from './damaged-files.ts';
 
 export type PartitionShape = 'halves' | 'isolate-leader' | 'isolate-one' | 'bridge' | 'one-way' | 'ring';
 export type Victims = 'one' | 'leader' | 'minority' | 'majority' | 'all';
@@ -72,6 +73,13 @@ export type Fault = Timed &
         readonly type: 'long-outage';
         /** Its process is killed, loses its power, or is frozen and continues afterwards. */
         readonly how: 'kill' | 'nothing' | 'pause';
+      }
+    | {
+        /** Files that can be rebuilt are damaged while a node is down. `isClean`: it shuts down first. */
+        readonly type: 'damaged-files';
+        readonly kind: DamagedKind;
+        readonly isClean: boolean;
+        readonly mode: EndMode;
       }
     | { readonly type: 'disk-full'; readonly bytes: number }
     | { readonly type: 'short-writes'; readonly oneIn: number }
@@ -208,6 +216,15 @@ const kinds: readonly (readonly [weight: number, draw: (prng: SimPrng) => Untime
       type: 'lonely-return',
       how: anyOf(prng, ['kill', 'nothing', 'wipe', 'wipe']),
       cutMs: 200 + prng.below(800),
+    }),
+  ],
+  [
+    14,
+    (prng) => ({
+      type: 'damaged-files',
+      kind: anyOf(prng, damagedKinds),
+      isClean: prng.below(3) > 0,
+      mode: anyOf(prng, ['kill', ...crashModes]),
     }),
   ],
   [3, (prng) => ({ type: 'disk-full', bytes: prng.below(4) * 4096 })],

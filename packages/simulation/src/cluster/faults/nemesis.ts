@@ -80,13 +80,8 @@ export class Nemesis {
     switch (fault.type) {
       case 'partition':
         return cutNetwork(this.#world, fault.shape, prng);
-      case 'network': {
-        const { dropOneIn, duplicateOneIn, reorderOneIn } = fault;
-        network.faults = { dropOneIn, duplicateOneIn, reorderOneIn };
-        return () => {
-          if (!this.#isHealing) network.faults = this.#usualNetwork;
-        };
-      }
+      case 'network':
+        return this.#disturbNetwork(fault);
       case 'slow-link': {
         const [from, to] = [this.#any(prng).id, this.#any(prng).id];
         network.setLink(from, to, { delayFactor: fault.delayFactor, bytesPerMs: fault.bytesPerMs });
@@ -102,6 +97,8 @@ export class Nemesis {
         host.stop(fault.mode);
         return () => this.#startOnceStopped(host);
       }
+      case 'damaged-files':
+        return this.#damageFiles(fault, prng);
       case 'crash-after-send':
         return this.#ambushes.crashAfterSend(fault);
       case 'pause': {
@@ -183,6 +180,26 @@ export class Nemesis {
         this.#disks.inTurn(prng);
         return undefined;
     }
+  }
+
+  #disturbNetwork(fault: Extract<Fault, { type: 'network' }>): () => void {
+    const { network } = this.#world;
+    const { dropOneIn, duplicateOneIn, reorderOneIn } = fault;
+    network.faults = { dropOneIn, duplicateOneIn, reorderOneIn };
+    return () => {
+      if (!this.#isHealing) network.faults = this.#usualNetwork;
+    };
+  }
+
+  #damageFiles(
+    { kind, isClean, mode }: Extract<Fault, { type: 'damaged-files' }>,
+    prng: SimPrng,
+  ): () => void {
+    const host = this.#any(prng);
+    if (isClean) host.stop(mode);
+    else host.end(mode);
+    host.damagedFiles.plan(kind, prng);
+    return () => this.#startOnceStopped(host);
   }
 
   #restart(hosts: readonly SimHost[]): void {

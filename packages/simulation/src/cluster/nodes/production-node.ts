@@ -54,6 +54,7 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
     {
       ...{ clock, prng, disk, codecs, failure },
       directory: `node-${self.nodeId}`,
+      maxOpenFiles: variant.maxOpenFiles,
       openStore: () => Promise.resolve(store),
       openNetwork: () => network,
       advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],

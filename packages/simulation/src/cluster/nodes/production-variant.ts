@@ -31,6 +31,8 @@ export interface Variant {
   /** Segment size for partition logs. */
   readonly recordSegmentBytes: number;
   readonly highWatermarkMs: number;
+  /** File descriptors for the log directory. Undefined: enough for all files. */
+  readonly maxOpenFiles: number | undefined;
   /** Whether brokers run compaction and retention, at intervals suitable for a short run. */
   readonly hasUpkeep: boolean;
   /** Whether brokers advertise a Kafka listener. */
@@ -85,6 +87,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
     highWatermarkMs: anyOf(50, 500),
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
+    maxOpenFiles: new SimPrng(seed).fork('descriptors').below(4) === 0 ? 8 : undefined,
     hasUpkeep: loads.upkeep !== undefined || loads.outages !== undefined,
     hasOutages: loads.outages !== undefined,
     hasKafkaListener: loads.kafka !== undefined,

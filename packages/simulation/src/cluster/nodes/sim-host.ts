@@ -9,6 +9,7 @@ import { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
+import { DamagedFiles } from '../faults/damaged-files.ts';
 import { type NodeEnv, type SimulatedNode } from './simulated-node.ts';
 import { type WorldParts } from './world-parts.ts';
 
@@ -53,6 +54,7 @@ export class SimHost {
   #wallOffsetMs = 0;
   /** Multiplies the latency of the disk and the store. */
   diskFactor = 1;
+  readonly damagedFiles = new DamagedFiles();
 
   constructor(world: WorldParts, id: NodeId, isFounder: boolean) {
     this.#world = world;
@@ -119,6 +121,8 @@ export class SimHost {
     };
     this.#current = incarnation;
     this.#disk = this.#disk.passOn(this.#diskOptions(clock));
+    const damaged = this.damagedFiles.apply(this.#disk);
+    if (damaged > 0) worldClock.trace.note('damaged', this.id, damaged);
     this.#store = this.#store.fork('all', prng, this.#storeOptions(clock));
     const images = this.#world.images.watch(`node ${this.id}/${number}`);
     const observer = this.#world.checks.observe(key, number, () => incarnation.isAlive);

@@ -1,0 +1,35 @@
+// Mistakes that trust a missing or damaged file, or lose data with a file descriptor. `find` refers to the compiled files.
+
+import { type Mutant } from './mutant.ts';
+
+export const fileMutants: readonly Mutant[] = [
+  {
+    name: 'a lost index of aborted transactions counts as empty',
+    file: 'log/dist/transaction/aborted-search.js',
+    find: 'aborted.reset(found);',
+    replace: 'aborted.reset([]);',
+    expected: ['aborted-record-visible', 'copied-twice'],
+    clients: 'copies',
+  },
+  {
+    name: 'a lost log start offset counts as 0',
+    file: 'log/dist/recovery/recovery.js',
+    find: 'manifest?.logStartOffset ?? 0',
+    replace: '0',
+    expected: ['deleted-record-back'],
+  },
+  {
+    name: 'the manifest still lists segments that a truncation removes',
+    file: 'log/dist/recovery/manifest.js',
+    find: 'await removeIfThere(disk, this.#path);',
+    replace: 'this.save = () => Promise.resolve();',
+    expected: ['node-failed'],
+  },
+  {
+    name: 'a file is not synced when it loses its descriptor',
+    file: 'log/dist/disk/cached-file.js',
+    find: 'await this.#sync(file);',
+    replace: 'this.#syncedChanges = this.#changes;',
+    expected: ['lost-write', 'in-sync-behind', 'leader-completeness', 'node-failed'],
+  },
+];
