@@ -2,9 +2,8 @@
 // with a FileHandle (Node 20). From 64 KiB on there is no difference. The descriptor is closed only when all operations on it have
 // finished: the system reuses its number immediately, so a late write could go to another file.
 
-import { close, fdatasync, fstat, ftruncate, read, write, writeSync, writev, writevSync } from 'node:fs';
+import { close, fdatasync, fstat, ftruncate, read, write, writev } from 'node:fs';
 import { DiskError, type DiskFile } from '@tidemark/core';
-import { DirectWrites } from './direct-writes.ts';
 import { diskError } from './node-disk-errors.ts';
 
 /** Called with the duration of each successful fdatasync, in ms. */
@@ -15,23 +14,15 @@ export class NodeDiskFile implements DiskFile {
   readonly #descriptor: number;
   readonly #writable: boolean;
   readonly #onSync: SyncObserver | undefined;
-  readonly #direct: DirectWrites;
   #running = 0;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(
-    path: string,
-    descriptor: number,
-    writable: boolean,
-    onSync?: SyncObserver,
-    direct = new DirectWrites(),
-  ) {
+  constructor(path: string, descriptor: number, writable: boolean, onSync?: SyncObserver) {
     this.path = path;
     this.#descriptor = descriptor;
     this.#writable = writable;
     this.#onSync = onSync;
-    this.#direct = direct;
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
@@ -53,10 +44,7 @@ export class NodeDiskFile implements DiskFile {
     const filled = parts.filter((part) => part.length > 0);
     const [first] = filled;
     if (first === undefined) return 0;
-    let sizeBytes = 0;
-    for (const part of filled) sizeBytes += part.length;
-    const startedMs = this.#direct.begin(sizeBytes);
-    if (startedMs !== undefined) return this.#writeNow(filled, position, startedMs);
+    // Even small writes use the thread pool. On the event loop, a write that hangs would keep the node from reporting its disk.
     if (filled.length === 1) {
       return this.#call<number>('write', (settled) =>
         write(this.#descriptor, first, 0, first.length, position, settled),
@@ -65,28 +53,10 @@ export class NodeDiskFile implements DiskFile {
     return this.#call<number>('write', (settled) => writev(this.#descriptor, filled, position, settled));
   }
 
-  #writeNow(parts: readonly Uint8Array[], position: number, startedMs: number): number {
-    const [first] = parts;
-    try {
-      return parts.length === 1
-        ? writeSync(this.#descriptor, first!, 0, first!.length, position)
-        : writevSync(this.#descriptor, parts, position);
-    } catch (error) {
-      throw diskError(error, this.path, 'write');
-    } finally {
-      this.#direct.ended(startedMs);
-    }
-  }
-
   async sync(): Promise<void> {
     this.#check('sync', 0);
     const startedMs = performance.now();
-    this.#direct.syncBegan();
-    try {
-      await this.#call<undefined>('sync', (settled) => fdatasync(this.#descriptor, settled));
-    } finally {
-      this.#direct.syncEnded();
-    }
+    await this.#call<undefined>('sync', (settled) => fdatasync(this.#descriptor, settled));
     this.#onSync?.(performance.now() - startedMs);
   }
 

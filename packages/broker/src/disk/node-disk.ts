@@ -12,7 +12,6 @@ import {
   type DiskFile,
   type FileStat,
 } from '@tidemark/core';
-import { DirectWrites } from './direct-writes.ts';
 import { diskError, errnoOf, translated } from './node-disk-errors.ts';
 import { NodeDiskFile, type SyncObserver } from './node-disk-file.ts';
 import { acquireLock, LOCK_NAME } from './node-disk-lock.ts';
@@ -28,7 +27,6 @@ export class NodeDisk implements Disk {
   /** Absolute path. */
   readonly root: string;
   readonly #onSync: SyncObserver | undefined;
-  readonly #direct = new DirectWrites();
 
   /** `root` does not have to exist yet. `makeDirectory('')` creates it. */
   constructor(root: string, onSync?: SyncObserver) {
@@ -42,7 +40,7 @@ export class NodeDisk implements Disk {
       path,
       'open',
     );
-    const file = new NodeDiskFile(path, descriptor, mode !== 'read', this.#onSync, this.#direct);
+    const file = new NodeDiskFile(path, descriptor, mode !== 'read', this.#onSync);
     // Opening a folder for reading succeeds and only the first read would fail, so folders are rejected here.
     if (mode === 'read' && (await file.isDirectory())) {
       await file.close();
