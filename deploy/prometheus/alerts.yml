@@ -15,7 +15,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is not ready'
-          description: 'Its /readyz says why: starting, not heard by the controller, catching up, or draining.'
+          description: 'Its /readyz says why: starting, not heard by the controller, catching up, draining, or its disk hangs.'
       - alert: TidemarkNoActiveController
         expr: sum(tidemark_active_controller) < 1
         for: 30s
@@ -170,6 +170,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has its fetch memory full'
           description: 'Consumers that read too slowly hold it.'
+      - alert: TidemarkDiskHangs
+        expr: tidemark_disk_hanging == 1
+        labels: { severity: critical }
+        annotations:
+          summary: 'the disk of {{ $labels.instance }} does not respond'
+          description: 'Check its storage. Other nodes take over if they can, and the node returns when its disk works again (docs/operations.md).'
       - alert: TidemarkDiskLow
         expr: tidemark_disk_free_bytes / tidemark_disk_size_bytes < 0.1
         for: 1m

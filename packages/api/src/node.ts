@@ -4,6 +4,7 @@
 import type { BrokerConfig, BrokerId, Clock } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type {
+  DiskStatus,
   GroupCoordinator,
   HangingTransactions,
   MetadataNode,
@@ -40,6 +41,8 @@ export interface NodeContext {
   readonly metadata: MetadataNode;
   /** Undefined on a node without the broker role. */
   readonly replicas: ReplicaManager | undefined;
+  /** Undefined if the disk is not watched. */
+  readonly disk?: DiskStatus | undefined;
   /** Checks ACLs. */
   readonly authorizer: Authorizer;
   /** Enforces client quotas. */

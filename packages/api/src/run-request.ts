@@ -17,7 +17,10 @@ type AnyDefinition<Context> = RequestDefinition<Context, object, object>;
 /** Called once for each request that an ACL has denied, completely or in part. */
 export type OnDenied = (name: string, caller: Caller) => void;
 
-/** Returns the response. Throws what the handler throws, and CLUSTER_AUTHORIZATION_FAILED. `context` must fit the definition. */
+/**
+ * Returns the response. Throws what the handler throws, CLUSTER_AUTHORIZATION_FAILED, and NETWORK_EXCEPTION while the node is withdrawn.
+ * `context` must fit the definition.
+ */
 export async function runRequest<Context extends NodeContext>(
   context: Context,
   definition: AnyDefinition<Context>,
@@ -51,6 +54,10 @@ async function answer<Context extends NodeContext>(
   onDenied: OnDenied,
 ): Promise<object> {
   const { authorizer, clock, metadata, metrics, quotas } = context;
+  // Its metadata is frozen, and would send clients back to this node as their leader or coordinator.
+  if (context.disk?.isWithdrawn === true) {
+    throw new TidemarkError('NETWORK_EXCEPTION', `the disk of node ${context.self} hangs: use another node`);
+  }
   const { caller } = call;
   const topicNames = topicNamesIn(() => metadata.image);
   const authorization = new Authorization({

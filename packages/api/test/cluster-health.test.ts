@@ -31,6 +31,21 @@ describe('cluster health', () => {
     expect(reasons({ brokers: [{ id: 1 }], topics }, quorum)).to.deep.equal([]);
   });
 
+  it('lists a hanging disk first, as critical until other nodes have taken over', () => {
+    const withHang = (story: ImageStory) =>
+      healthReasons({
+        self: replica(1),
+        image: imageOf(story),
+        quorum: calm,
+        config,
+        hanging: [replica(2).nodeId],
+      });
+    expect(whats(withHang(allUp))).to.deep.equal(['critical hanging-disks']);
+    const replaced = withHang({ brokers: [{ id: 1 }, { id: 2, fenced: true }, { id: 3 }] });
+    expect(whats(replaced)).to.deep.equal(['warning hanging-disks', 'warning fenced-brokers']);
+    expect(replaced[0]!.detail).to.equal('1 node with a disk that does not respond: 2');
+  });
+
   it('lists each partition once, under its most severe problem', () => {
     const found = reasons({
       ...allUp,

@@ -25,6 +25,7 @@ import { clientServices } from './grpc/services.ts';
 
 /** The parts of a node that request handlers need. */
 export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'codecs' | 'metadata'> {
+  readonly disk?: OpenNode['disk'];
   /** Undefined on a node without the broker role. */
   readonly broker: Omit<OpenBroker, 'lifecycle' | 'epoch'> | undefined;
 }
@@ -82,6 +83,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   const shared: ProcessContext = {
     ...process,
     ...{ self, clusterId, metadata, closing },
+    disk: node.disk,
     gateway: gatewayOf(node, process),
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),

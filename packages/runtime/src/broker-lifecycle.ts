@@ -27,6 +27,8 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
   readonly heartbeatIntervalMs: number;
   /** Whether the broker wants to be fenced for a local reason, e.g. a full disk. Absent: never. */
   readonly wantsFence?: (() => boolean) | undefined;
+  /** Until when the node had given up its partitions because its disk hung, by the monotonic clock in ms. Absent: it never did. */
+  readonly withdrawnUntilMs?: (() => number) | undefined;
   /** Whether other nodes answer this one. Absent: only answers of the controller count. */
   readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
   /** Called when a request failed and will be retried: on the first failure, when the error changes, and every 10 s. */
@@ -135,10 +137,11 @@ export class BrokerLifecycle {
    * - The broker is fenced permanently.
    * - The controller fenced it and the local image does not show it yet, e.g. because the disk has no room for metadata.
    * - The controller has not answered for a whole session timeout.
-   * - The broker was cut off from all other nodes and the controller has not answered since.
+   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not answered since.
    */
   get isIsolated(): boolean {
-    const { clock, sessionTimeoutMs, metadata, reachability } = this.#options;
+    const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs } = this.#options;
+    if (withdrawnUntilMs !== undefined && this.#lastContactMs < withdrawnUntilMs()) return true;
     if (this.#isToldFenced && this.#isUnfenced(metadata.image)) return true;
     if (this.#isFenced || clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
     return reachability !== undefined && this.#lastContactMs < reachability.cutOffUntilMs;

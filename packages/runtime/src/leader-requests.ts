@@ -45,6 +45,7 @@ export const requestKinds = {
   schedules: 14,
   scheduledRecords: 15,
   supportedLevel: 30,
+  diskHang: 37,
   updateVoter: 40,
 } as const;
 

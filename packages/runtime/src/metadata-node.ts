@@ -311,6 +311,18 @@ export class MetadataNode {
     return this.#toController.transferLeadership(to, timeoutMs);
   }
 
+  /** Called repeatedly while this node's disk hangs. If the node leads the quorum, it hands over to `successor`, if there is one. */
+  diskHangs(successor: NodeId | undefined): void {
+    this.#quorum.diskHangs(successor);
+  }
+
+  /** If this node is the active controller, fences the broker now. Its heartbeats do not count for the next `forMs`. */
+  brokerWithdrew(broker: BrokerId, forMs: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.reachability.exclude(broker, nowMs + forMs);
+    if (this.isActive && this.sessions.end(broker, nowMs)) this.#duties.hurry();
+  }
+
   /** Registers the handler for client requests that other nodes forward to this one while it leads. Call once. */
   serveForwarded(answer: ForwardedHandler): void {
     this.#answerForwarded = answer;

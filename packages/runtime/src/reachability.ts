@@ -36,6 +36,7 @@ export class Reachability {
   readonly #trips: RoundTrips;
   readonly #unreachable: UnreachableBrokers;
   readonly #returnListeners = new Set<() => void>();
+  readonly #excludedUntilMs = new Map<BrokerId, number>();
   #watched:
     { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown } | undefined;
   #hasReported = false;
@@ -74,7 +75,13 @@ export class Reachability {
 
   /** For the active controller: whether a heartbeat of the broker proves that it is alive and may serve. */
   isReachable(id: BrokerId, epoch: BrokerEpoch, nowMs: number): boolean {
+    if (nowMs < (this.#excludedUntilMs.get(id) ?? -Infinity)) return false;
     return !this.#trips.isLost(nodeOf(id)) && this.#unreachable.mayServe(id, epoch, nowMs);
+  }
+
+  /** The broker answers probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
+  exclude(id: BrokerId, untilMs: number): void {
+    this.#excludedUntilMs.set(id, untilMs);
   }
 
   /**

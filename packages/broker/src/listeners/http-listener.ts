@@ -1,5 +1,5 @@
-// The HTTP listener for operators: `/healthz` (the process is running), `/readyz` (the node serves and has caught up; otherwise JSON with the
-// reasons) and `/metrics` (Prometheus text format). All endpoints are read-only.
+// The HTTP listener for operators: `/healthz` (the process runs and its disk responds), `/readyz` (the node serves and has caught up;
+// otherwise JSON with the reasons) and `/metrics` (Prometheus text format). All endpoints are read-only.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
@@ -103,9 +103,12 @@ export class HttpListener {
     }
     const { readiness } = this.#options;
     switch (path ?? '') {
-      case '/healthz':
-        json(response, 200, { status: 'ok' });
+      case '/healthz': {
+        const { disk } = readiness.reasons;
+        if (disk === undefined) json(response, 200, { status: 'ok' });
+        else json(response, 503, { status: 'not alive', reasons: { disk } });
         return;
+      }
       case '/readyz':
         if (readiness.ready) json(response, 200, { status: 'ready' });
         else json(response, 503, { status: 'not ready', reasons: readiness.reasons });

@@ -226,6 +226,17 @@ export class Listeners {
     return this.#received;
   }
 
+  /**
+   * Called when the node withdraws because its disk hangs, and when it returns. Requests that wait for the disk end with their connection,
+   * so that clients do not wait for their timeout. gRPC clients may connect again, and get an error with the cause.
+   */
+  setWithdrawn(isWithdrawn: boolean): void {
+    for (const { grpc, kafka } of this.#clients) {
+      kafka?.setSuspended(isWithdrawn);
+      if (isWithdrawn) grpc?.disconnect();
+    }
+  }
+
   /** Closes the client listeners before the PEER listener, because pending client requests may need other nodes. */
   async closeClients(graceMs: number): Promise<void> {
     await Promise.all(this.#clients.map(async ({ grpc, kafka }) => (grpc ?? kafka)?.close(graceMs)));

@@ -39,6 +39,8 @@ const UNWANTED = /^nodejs_(active_|eventloop_lag_)/;
 export class MetricsPage {
   readonly #sources: MetricsSources;
   readonly #eventLoop = new EventLoopDelay();
+  /** Loaded in the background. At the first scrape a disk may hang, and files could not be read any more. */
+  readonly #library = import('prom-client') as unknown as Promise<{ default: PromClient }>;
   #registry: Promise<Registry> | undefined;
   #rendering: Promise<{ readonly contentType: string; readonly text: string }> | undefined;
 
@@ -59,7 +61,7 @@ export class MetricsPage {
   }
 
   async #render(): Promise<{ readonly contentType: string; readonly text: string }> {
-    // The library is loaded during the first scrape, so that nodes without monitoring do not pay for it.
+    // Node's own metrics are collected from the first scrape on, so that nodes without monitoring do not pay for them.
     this.#registry ??= this.#load();
     const registry = await this.#registry;
     const { context, storage, replication, network } = this.#sources;
@@ -74,7 +76,7 @@ export class MetricsPage {
   }
 
   async #load(): Promise<Registry> {
-    const { default: client } = (await import('prom-client')) as unknown as { default: PromClient };
+    const { default: client } = await this.#library;
     const registry = new client.Registry();
     // Metrics of the process, the heap and garbage collection.
     client.collectDefaultMetrics({ register: registry });

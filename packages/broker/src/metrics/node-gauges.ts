@@ -1,9 +1,10 @@
 // Gauges for this node only: readiness, replicas, memory and disk space.
 
+import type { DiskStatus } from '@tidemark/runtime';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import { logDirSpace } from '../disk/log-dir-space.ts';
 import type { ReceiveMemories } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';
+import { addDiskGauges } from './disk-gauges.ts';
 import { one, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
 
@@ -15,12 +16,13 @@ export interface NodeGaugeSources {
   readonly readiness: Readiness;
   readonly connections: () => number;
   readonly received: ReceiveMemories;
+  readonly disk: DiskStatus;
   /** Absolute path of `log.dirs`. */
   readonly folder: string;
 }
 
 export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
-  const { context, readiness, connections, folder, received } = sources;
+  const { context, readiness, connections, disk, folder, received } = sources;
   const { version, clusterId, self } = context;
   add(
     'tidemark_build_info',
@@ -52,12 +54,7 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
       { labels: { of: 'nodes' }, value: received.PEER.givenUpCount },
     ],
   );
-  add('tidemark_disk_free_bytes', 'Available space on the disk of log.dirs.', [], async () =>
-    one((await logDirSpace(folder)).usableBytes),
-  );
-  add('tidemark_disk_size_bytes', 'Size of the disk of log.dirs.', [], async () =>
-    one((await logDirSpace(folder)).totalBytes),
-  );
+  addDiskGauges(add, disk, folder);
   if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);
 }
 

@@ -2,7 +2,7 @@
 // that catches bugs, in order to log them before the process exits.
 //
 // Exit codes: 0 after SIGTERM or SIGINT, even during startup; 1 if the node refuses to start or its disk has failed; 70 (EX_SOFTWARE) for a
-// bug.
+// bug. If the disk hangs, the process ends with SIGKILL instead; see `process-exit.ts`.
 
 import { setFlagsFromString } from 'node:v8';
 import {
@@ -16,6 +16,7 @@ import {
 } from '@tidemark/core';
 import { createLogger } from './logger.ts';
 import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
+import { ProcessExit } from './process-exit.ts';
 import { StartupError } from '@tidemark/runtime';
 
 export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onListening'> {
@@ -40,26 +41,27 @@ export async function runServer(options: ServerOptions): Promise<number> {
     // The name is part of the message, because the log limits repetitions of the same message.
     log.info({ source: source.where }, `${name} is ignored. ${reason}`);
   }
+  const exit = new ProcessExit(log);
   const dying = (cause: unknown): never => {
     log.fatal({ err: cause }, 'the process exits because of a bug');
-    process.exit(EXIT_BUG);
+    return exit.now(EXIT_BUG);
   };
   process.on('uncaughtException', dying);
   process.on('unhandledRejection', dying);
-  const stopped = signalled();
+  const stopped = signalled(exit);
   let broker: RunningBroker | undefined;
   const onFailure = (cause: unknown): void => {
-    if (broker === undefined) process.exit(exitCodeOf(cause));
+    if (broker === undefined) exit.now(exitCodeOf(cause));
   };
   try {
     const { onListening = () => undefined } = options;
-    const starting = startBroker({ config, log, onListening, onFailure });
+    const starting = startBroker({ config, log, onListening, onFailure, onDisk: (disk) => (exit.disk = disk) });
     const first = await Promise.race([starting, stopped]);
     if (first === 'signal') {
       // The node may be waiting for other nodes indefinitely. It has not served any requests, and its files are in the same state as after
       // a crash.
       log.info('stopped before it was ready');
-      process.exit(0);
+      return exit.now(0);
     }
     broker = first;
   } catch (thrown) {
@@ -76,7 +78,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const cause = await Promise.race([stopped, broker.failed]);
   if (cause !== 'signal') {
     // Exit without flushing or closing anything: after a failed fsync or a bug, the state in memory cannot be trusted.
-    process.exit(exitCodeOf(cause));
+    return exit.now(exitCodeOf(cause));
   }
   clearTimeout(optimizing);
   log.info('shutting down');
@@ -90,7 +92,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
       { err: outcome.error },
       'the shutdown was not clean; the logs will be checked at the next start',
     );
-    return EXIT_REFUSED;
+    return exit.now(EXIT_REFUSED);
   }
   log.info('closed');
   return 0;
@@ -120,12 +122,12 @@ function refuse(line: string): number {
 }
 
 /** Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately. */
-function signalled(): Promise<'signal'> {
+function signalled(exit: ProcessExit): Promise<'signal'> {
   return new Promise((resolve) => {
     let seen = false;
     for (const [name, number] of Object.entries(SIGNALS)) {
       process.on(name, () => {
-        if (seen) process.exit(128 + number);
+        if (seen) exit.now(128 + number);
         seen = true;
         resolve('signal');
       });

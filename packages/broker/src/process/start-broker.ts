@@ -14,7 +14,7 @@ import {
 import type { Tracer } from '@opentelemetry/api';
 import { HealthRegistry } from '@tidemark/rpc';
 import { nodeCodecs } from '@tidemark/compression';
-import { METADATA_STORE_NAME, nodeSettings, openNode } from '@tidemark/runtime';
+import { METADATA_STORE_NAME, nodeSettings, openNode, type DiskStatus } from '@tidemark/runtime';
 import type { Logger } from 'pino';
 import { FailureSignal } from './failure-signal.ts';
 import { Listeners } from '../listeners/listeners.ts';
@@ -54,6 +54,8 @@ export interface BrokerOptions {
   readonly storeAt?: (folder: string) => Promise<KeyValueStore>;
   /** Called with the cause of a fatal failure, like `RunningBroker.failed`. If the node is still starting, its start may never end. */
   readonly onFailure?: (cause: unknown) => void;
+  /** Called before the first disk operation and when the disk's state changes, always with the same object. */
+  readonly onDisk?: (status: DiskStatus) => void;
   /** Called when the ports are bound, before the node joins the quorum, with `host:port` by listener name. */
   readonly onListening?: (addresses: Readonly<Record<string, string>>) => void;
 }
@@ -77,6 +79,16 @@ export interface RunningBroker {
 }
 
 const DEFAULT_GRACE_MS = 5_000;
+
+function diskReporter(readiness: Readiness, listeners: Listeners): (status: DiskStatus) => void {
+  let wasWithdrawn = false;
+  return ({ problem, isWithdrawn }) => {
+    if (problem === undefined) readiness.clear('disk');
+    else readiness.block('disk', problem);
+    if (isWithdrawn !== wasWithdrawn) listeners.setWithdrawn(isWithdrawn);
+    wasWithdrawn = isWithdrawn;
+  };
+}
 
 /** Starts a node. Throws `StartupError` if the node must not start. All resources have then been released. */
 export async function startBroker(options: BrokerOptions): Promise<RunningBroker> {
@@ -114,6 +126,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const folder = resolve(config.get('log.dirs')[0]!);
     const peerCalls = new PeerCalls({ config, clock, listeners });
     let network: TcpNetwork | undefined;
+    const reportDisk = diskReporter(readiness, listeners);
     const node = await openNode(
       {
         ...{ clock, prng, log, failure, codecs: nodeCodecs() },
@@ -132,6 +145,10 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         advertised: listeners.advertised,
         observer: {
           replicas: tracing.beside(replication),
+          onDisk: (status) => {
+            reportDisk(status);
+            options.onDisk?.(status);
+          },
           onStage: (stage) => readiness.block('starting', stage),
         },
       },
@@ -148,6 +165,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       ...{ context: server.context, readiness, storage, replication, network: network! },
       connections: () => listeners.connectionCount,
       received: listeners.received,
+      disk: node.disk,
       folder,
     });
     followConnectionLimits(config, node, listeners);

@@ -15,7 +15,7 @@ export interface ClientConfigOptions {
   readonly 'reconnect.backoff.ms'?: ConfigNumber | undefined;
   /** The maximum delay between two connection attempts. _long, ms · default `1000` · at least 0_ */
   readonly 'reconnect.backoff.max.ms'?: ConfigNumber | undefined;
-  /** How long to wait for a connection to be established before trying again. _long, ms · default `10000` · at least 1_ */
+  /** How long to wait for a connection to be established before trying again. The time for the DNS lookup is added. _long, ms · default `10000` · at least 1_ */
   readonly 'socket.connection.setup.timeout.ms'?: ConfigNumber | undefined;
   /** How often to refresh the metadata even if nothing seems to have changed. _long, ms · default `300000` · at least 0_ */
   readonly 'metadata.max.age.ms'?: ConfigNumber | undefined;

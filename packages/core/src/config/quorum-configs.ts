@@ -105,6 +105,11 @@ const membershipSpecs = {
     unit: 'ms',
     doc: 'If most of the nodes that monitor a broker, and at least two, get no response from it for this time, the controller fences it before its session expires. Nodes probe each other six times in this period. If a broker pauses for longer, for example for garbage collection, its leaders move to other brokers. 0 disables this.',
   }),
+  'disk.hang.timeout.ms': int(5000, {
+    own: true,
+    unit: 'ms',
+    doc: 'A disk hangs if it makes no progress with an operation for this time. The node then reports that it is not alive. If other nodes with working disks can take over, it gives up its partitions and the controller role until the disk works again. An idle node tests its disk five times in this period. 0 disables this.',
+  }),
   'controlled.shutdown.enable': boolean(true, {
     doc: 'Whether a broker transfers leadership of its partitions to other brokers before it stops.',
   }),

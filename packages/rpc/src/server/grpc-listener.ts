@@ -88,6 +88,11 @@ export class GrpcListener {
     return this.#acceptor.connectionCount;
   }
 
+  /** Closes all connections immediately, and keeps accepting new ones. */
+  disconnect(): void {
+    this.#acceptor.destroyConnections();
+  }
+
   /** Stops accepting connections, lets pending calls finish for up to `graceMs`, and then closes the remaining connections. */
   async close(graceMs: number): Promise<void> {
     if (!this.#acceptor.isListening) return;

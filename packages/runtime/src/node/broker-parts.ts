@@ -82,14 +82,17 @@ export function brokerLifecycle(
     folder,
     identity: { clusterId, nodeId, directoryId },
     wantsFence,
+    withdrawnUntilMs,
   }: Pick<BrokerParts, 'metadata' | 'folder'> & {
     readonly identity: MetaProperties;
     readonly wantsFence: () => boolean;
+    readonly withdrawnUntilMs: () => number;
   },
 ): BrokerLifecycle {
   return new BrokerLifecycle({
     ...lifecycle,
     ...{ metadata, clock, prng, wantsFence },
+    withdrawnUntilMs,
     identity: {
       clusterId,
       brokerId: nodeId as BrokerId,

@@ -51,10 +51,24 @@ export interface NodeFailure {
   raise(cause: unknown, what: string): void;
 }
 
+/** The current state of the node's disk. */
+export interface DiskStatus {
+  /** Why the node is not alive: its disk hangs, or it is withdrawn. Undefined if neither is the case. */
+  readonly problem: string | undefined;
+  /** How long the disk has made no progress with its oldest operation, in ms. Measured in tenths of `disk.hang.timeout.ms`. */
+  readonly stalledMs: number;
+  /** The node has given up its partitions and the controller role, because its disk hangs and other nodes can take over. */
+  readonly isWithdrawn: boolean;
+  /** The nodes that have a `problem`, including this one. Only voters know all of them. */
+  readonly hangingNodes: readonly NodeId[];
+}
+
 /** Optional callbacks for metrics, readiness and checkers. */
 export interface NodeObserver {
   readonly raft?: RaftObserver | undefined;
   readonly replicas?: ReplicaObserver | undefined;
+  /** Called before the first disk operation, and whenever `problem` or `isWithdrawn` may have changed. Always with the same object. */
+  readonly onDisk?: ((status: DiskStatus) => void) | undefined;
   /** Called with a description of the current startup stage. */
   readonly onStage?: ((stage: string) => void) | undefined;
   /** Called when the metadata replica has joined the quorum, before the broker registers. */

@@ -66,6 +66,8 @@ export interface NodeSettings {
       readonly settings: (image: MetadataImage, groupId: string) => ShareGroupSettings;
     };
   readonly schedules: Pick<ScheduleCoordinatorOptions, 'commitTimeout' | 'limits' | 'settings'>;
+  /** `disk.hang.timeout.ms` */
+  readonly diskHangTimeoutMs: number;
   /** `controlled.shutdown.timeout.ms`; undefined if `controlled.shutdown.enable` is false. */
   readonly controlledShutdownMs: number | undefined;
 }
@@ -169,6 +171,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
       retentionCheckMs: config.get('offsets.retention.check.interval.ms'),
     },
     ...coordinatorSettings(config, coordinatorLimits),
+    diskHangTimeoutMs: config.get('disk.hang.timeout.ms'),
     controlledShutdownMs: config.get('controlled.shutdown.enable')
       ? config.get('controlled.shutdown.timeout.ms')
       : undefined,

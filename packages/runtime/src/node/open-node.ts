@@ -33,8 +33,9 @@ import {
 } from './broker-parts.ts';
 import { DirectoryLevel } from './directory-level.ts';
 import { CatchUp } from './catch-up.ts';
+import { DiskHealth } from './disk-health.ts';
 import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
-import type { ClientServer, NodePorts } from './node-ports.ts';
+import type { ClientServer, DiskStatus, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { openMetadata } from './open-metadata.ts';
 
@@ -56,9 +57,10 @@ export interface OpenNode {
   readonly metadata: MetadataNode;
   /** A node serves clients before it has caught up. */
   readonly catchUp: CatchUp;
+  readonly disk: DiskStatus;
   /** Undefined on a node without the broker role. */
   readonly broker: OpenBroker | undefined;
-  /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly. */
+  /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly, or if the disk hangs. */
   close(clients: ClientServer): Promise<void>;
 }
 
@@ -70,9 +72,12 @@ const TRANSFER_MS = 1_000;
  * All parts are then closed.
  */
 export async function openNode(ports: NodePorts, settings: NodeSettings): Promise<OpenNode> {
-  const parts = new NodeParts();
+  const diskHealth = new DiskHealth(ports, settings.diskHangTimeoutMs);
+  const parts = new NodeParts(diskHealth);
   try {
-    return await start(ports, settings, parts);
+    const watched = { ...ports, disk: diskHealth.disk, openStore: () => diskHealth.openStore() };
+    const node = await start(watched, settings, parts);
+    return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
   } catch (cause) {
     await parts.close();
     throw startupFailure(cause, ports.directory);
@@ -101,15 +106,18 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   });
   parts.metadata = metadata;
   parts.directoryLevel = new DirectoryLevel(ports, identity, metadata);
+  const { diskHealth } = parts;
+  diskHealth.start(metadata, () => parts.lifecycle?.wishesChanged());
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
-  const node = { self, clusterId, codecs, metadata, catchUp: parts.catchUp };
+  const node = { self, clusterId, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
   if (!nodeRole(config).isBroker) {
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
   const lifecycle = brokerLifecycle(ports, settings, {
     ...{ metadata, folder, identity },
-    wantsFence: () => parts.fullDisk?.wantsFence === true,
+    wantsFence: () => diskHealth.isWithdrawn || parts.fullDisk?.wantsFence === true,
+    withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;
   parts.fullDisk = fullDisk(ports, {
@@ -222,6 +230,7 @@ async function closeSchedules(parts: ScheduleParts | undefined): Promise<void> {
 
 /** The parts that are open, also while the node starts. */
 class NodeParts {
+  readonly diskHealth: DiskHealth;
   folder: LogFolder | undefined;
   store: KeyValueStore | undefined;
   network: Network | undefined;
@@ -236,8 +245,20 @@ class NodeParts {
   shares: ShareParts | undefined;
   schedules: ScheduleParts | undefined;
 
+  constructor(diskHealth: DiskHealth) {
+    this.diskHealth = diskHealth;
+  }
+
   /** With the epoch of a broker that was running, so that its next registration can refer to it. */
   async close(brokerEpoch?: BrokerEpoch): Promise<void> {
+    try {
+      await this.#closeInOrder(brokerEpoch);
+    } finally {
+      this.diskHealth.close();
+    }
+  }
+
+  async #closeInOrder(brokerEpoch: BrokerEpoch | undefined): Promise<void> {
     this.catchUp?.close();
     this.fullDisk?.close();
     this.lifecycle?.close();
@@ -246,6 +267,7 @@ class NodeParts {
     await closeShares(this.shares);
     await closeSchedules(this.schedules);
     await this.replicas?.close();
+    await this.diskHealth.stop();
     await this.metadata?.close();
     await this.directoryLevel?.close();
     await this.network?.close();

@@ -90,6 +90,9 @@ interface WaitingRead {
   readonly settle: (answer: { readonly ok: true; readonly offset: Offset } | Failure) => void;
 }
 
+/** With this many `Ready`s waiting for the disk, further ones that only have responses to send are dropped. */
+const MAX_QUEUED_READIES = 1_000;
+
 export class RaftQuorum {
   readonly #options: RaftQuorumOptions;
   readonly #raft: Raft;
@@ -100,6 +103,7 @@ export class RaftQuorum {
   #run: Promise<void> = Promise.resolve();
   /** Serializes work that depends on the disk, in the order of the `Ready`s. */
   #line: Promise<void> = Promise.resolve();
+  #queuedReadies = 0;
   /** Number of writes queued in `#line`. Later writes must not overtake them. */
   #waitingWrites = 0;
   /** Number of queued `Ready`s whose committed entries are applied from the queue. */
@@ -109,6 +113,8 @@ export class RaftQuorum {
   readonly #asides = new Set<Promise<void>>();
   /** A term or vote is being written to disk. */
   #isSavingHardState = false;
+  /** The disk hangs during that write. */
+  #isHardStateStuck = false;
   /** The disk is full, and another voter was asked to take over the leadership. */
   #isHandingOver = false;
   #isClosed = false;
@@ -255,13 +261,25 @@ export class RaftQuorum {
   roomLost(): void {
     if (this.#isClosed) return;
     if (this.#isSilenced) {
-      // Gives up requests that wait for this node's leadership, which it may have lost.
-      for (const id of [...this.#reads.keys()]) this.#settleRead(id, stopped());
-      this.#options.listener.roleChanged();
+      this.#failLeaderRequests();
       return;
     }
     this.#isHandingOver = this.isLeader && this.#raft.transferLeadership(undefined, this.#now()).ok;
     this.#kick();
+  }
+
+  /** Called when the disk hangs, repeatedly. A leader asks `successor` to take over, if there is one. */
+  diskHangs(successor: NodeId | undefined): void {
+    if (this.#isClosed) return;
+    this.#isHardStateStuck = this.#isSavingHardState;
+    if (this.#isSilenced) this.#failLeaderRequests();
+    else if (successor !== undefined) this.transferLeadership(successor);
+  }
+
+  /** Fails the requests that wait for this node's leadership, which it may have lost. */
+  #failLeaderRequests(): void {
+    for (const id of [...this.#reads.keys()]) this.#settleRead(id, stopped());
+    this.#options.listener.roleChanged();
   }
 
   /** Leaves the quorum and fails pending requests, without waiting for the disk. */
@@ -301,11 +319,11 @@ export class RaftQuorum {
   }
 
   /**
-   * A term or vote cannot be written because the disk is full. Until it is, this replica must not respond to anything. It also ignores
+   * A term or vote cannot be written because the disk is full or hangs. Until it is, this replica must not respond to anything. It also ignores
    * messages, as if it were disconnected, because the responses would accumulate.
    */
   get #isSilenced(): boolean {
-    return this.#isSavingHardState && this.#options.room.isFull;
+    return this.#isSavingHardState && (this.#isHardStateStuck || this.#options.room.isFull);
   }
 
   #proposalRefusal(): Failure | undefined {
@@ -376,6 +394,7 @@ export class RaftQuorum {
       this.#isSavingHardState = true;
       await this.#options.store.saveHardState(ready.hardState);
       this.#isSavingHardState = false;
+      this.#isHardStateStuck = false;
     }
     if (this.#isClosed) return;
     if (this.#toldVoters !== this.voters) {
@@ -393,10 +412,11 @@ export class RaftQuorum {
       else this.#unapplied += 1;
     }
     const written = this.#write(ready);
-    // A full disk may last for days. Responses that would wait for it are dropped, because the leader will retry.
-    const isDropped =
-      this.#options.room.isFull && written === undefined && (isNext || committed.length === 0);
+    // A disk may be full or hang for days. Responses that would wait for it are dropped, because the leader will retry.
+    const isBlocked = this.#options.room.isFull || this.#queuedReadies >= MAX_QUEUED_READIES;
+    const isDropped = isBlocked && written === undefined && (isNext || committed.length === 0);
     if (!isDropped) {
+      this.#queuedReadies += 1;
       this.#line = this.#line
         .then(() => written)
         .catch((cause: unknown) => this.#appendAgain(ready.entries, cause))
@@ -410,6 +430,7 @@ export class RaftQuorum {
   /** Steps 4 and 5 of a `Ready`; step 5 only if its entries are not applied yet. */
   #written(ready: Ready, isApplied: boolean): void {
     if (this.#isClosed) return;
+    this.#queuedReadies -= 1;
     this.#raft.persisted(ready);
     this.#send(ready.messagesAfterPersist);
     if (ready.committed.length > 0 && !isApplied) {

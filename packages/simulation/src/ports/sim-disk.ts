@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import { ByteSlab } from './byte-slab.ts';
 import { survivors, type CrashMode } from './crash-survivors.ts';
+import { type DiskHang } from './disk-hang.ts';
 import {
   FaultPlan,
   type DiskOperation,
@@ -37,6 +38,8 @@ export interface SimDiskOptions {
   readonly capacityBytes?: number;
   /** One in this many writes is short. Default: 0, none. */
   readonly shortWriteOneIn?: number;
+  /** Holds operations while the device hangs. Requires a clock. */
+  readonly hang?: DiskHang;
   /** Duration of an operation in milliseconds, by operation and size. */
   readonly latencyMs?: (operation: DiskOperation, bytes: number, prng: SimPrng) => number;
   /**
@@ -337,7 +340,9 @@ export class SimDisk implements Disk {
         onDone?.();
         throw this.#deadError(path, operation);
       }
+      const { clock, hang, latencyMs = defaultLatencyMs } = this.#options;
       const happen = (): void => {
+        if (hang?.isActive === true && hang.holds(operation, () => clock?.after(0, happen))) return;
         let result: T;
         try {
           result = this.#happen(operation, path, bytes, effect, onFault);
@@ -349,7 +354,6 @@ export class SimDisk implements Disk {
         onDone?.();
         resolve(result);
       };
-      const { clock, latencyMs = defaultLatencyMs } = this.#options;
       if (clock === undefined) queueMicrotask(happen);
       else clock.after(latencyMs(operation, bytes, this.#prng), happen);
     });

@@ -11,6 +11,7 @@ import {
   type KeyValueStore,
   type KeyValueWrite,
 } from '@tidemark/core';
+import { type DiskHang } from './disk-hang.ts';
 import { ByteSlab } from './byte-slab.ts';
 import { type CrashMode } from './crash-survivors.ts';
 import {
@@ -36,6 +37,8 @@ export interface SimKeyValueStoreOptions {
   readonly capacityBytes?: number;
   /** Duration of a call in milliseconds, by operation (`read`, `write`, or `sync` for a write with `sync`) and size. */
   readonly latencyMs?: (operation: DiskOperation, bytes: number, prng: SimPrng) => number;
+  /** Holds a call, and all later ones, while the device hangs. Requires a clock. */
+  readonly hang?: DiskHang;
 }
 
 const defaultLatencyMs = (operation: DiskOperation, bytes: number, prng: SimPrng): number =>
@@ -239,6 +242,8 @@ export class SimKeyValueStore implements KeyValueStore {
     // The job stays in the queue until it takes effect, so that a fork before that treats it as in progress.
     const job = this.#jobs[0];
     invariant(job !== undefined, 'an event of a simulated store without a call');
+    const { clock, hang } = this.#options;
+    if (hang?.holds(job.operation, () => clock?.after(0, () => this.#runOldest())) === true) return;
     try {
       this.#run(job);
     } catch (error) {

@@ -1,13 +1,14 @@
 // Lists the reasons why a cluster is unhealthy, each with a suggested fix. A pure function of the metadata and the quorum status. Checks
 // that need the leader's knowledge run only on the leader.
 
-import { partitionName, type BrokerConfig, type BrokerId } from '@tidemark/core';
+import { partitionName, type BrokerConfig, type BrokerId, type NodeId } from '@tidemark/core';
 import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
 import { isSameReplica, majorityOf, type ReplicaKey } from '@tidemark/raft';
 import type { QuorumStatus, ReplicaProgress } from '../quorum/quorum-context.ts';
 import { partitionHealth, type PartitionCount } from './partition-health.ts';
 
 export type HealthProblem =
+  | 'hanging-disks'
   | 'no-controller'
   | 'offline-partitions'
   | 'unopened-replicas'
@@ -34,6 +35,8 @@ export interface HealthInputs {
   readonly config: BrokerConfig;
   /** Replicas that brokers have reported as impossible to open. */
   readonly unopened?: readonly ReportedReplica[] | undefined;
+  /** Nodes that report a hanging disk. */
+  readonly hanging?: readonly NodeId[] | undefined;
 }
 
 /** An observer more than this many offsets behind the leader is reported as lagging. */
@@ -43,12 +46,28 @@ const MAX_NAMED = 5;
 /** A stopped node usually causes the other problems. */
 const CAUSES: ReadonlySet<HealthProblem> = new Set(['no-controller', 'fenced-brokers', 'silent-voters']);
 
-/** Returns stopped nodes first, and then their consequences, the critical ones first. */
+/** Returns hanging disks and stopped nodes first, and then their consequences, the critical ones first. */
 export function healthReasons(inputs: HealthInputs): readonly HealthReason[] {
   const reasons = [...brokerReasons(inputs), ...quorumReasons(inputs), ...partitionReasons(inputs)];
   const rank = ({ what, severity }: HealthReason): number =>
     (CAUSES.has(what) ? 0 : 2) + (severity === 'critical' ? 0 : 1);
-  return reasons.toSorted((one, other) => rank(one) - rank(other));
+  return [...diskReasons(inputs), ...reasons.toSorted((one, other) => rank(one) - rank(other))];
+}
+
+function diskReasons({ image, quorum, hanging = [] }: HealthInputs): HealthReason[] {
+  if (hanging.length === 0) return [];
+  const isNeeded = (id: NodeId): boolean =>
+    id === quorum.leader?.nodeId || image.broker(id)?.fenced === false;
+  const nodes = named(hanging.slice(0, MAX_NAMED).map(String), hanging.length);
+  return [
+    {
+      severity: hanging.some(isNeeded) ? 'critical' : 'warning',
+      what: 'hanging-disks',
+      detail: `${counted(hanging.length, 'node')} with a disk that does not respond: ${nodes}`,
+      remedy: 'check the storage; the node returns without a restart when its disk works again',
+      command: 'tidemark cluster info',
+    },
+  ];
 }
 
 function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {

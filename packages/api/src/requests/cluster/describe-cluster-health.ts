@@ -28,7 +28,8 @@ export const describeClusterHealth = defineRequest({
     const { metadata, config } = context;
     const { self, image, quorum } = metadata;
     const unopened = leads(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
-    const reasons = healthReasons({ self, image, quorum, config, unopened });
+    const hanging = context.disk?.hangingNodes;
+    const reasons = healthReasons({ self, image, quorum, config, unopened, hanging });
     return {
       healthy: reasons.length === 0,
       reasons: reasons.map(({ severity, ...rest }) => ({

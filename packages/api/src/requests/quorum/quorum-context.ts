@@ -2,7 +2,7 @@
 // NodeContext, so that tests need to provide less.
 
 import type { BrokerConfig, Clock } from '@tidemark/core';
-import type { MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/runtime';
+import type { DiskStatus, MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/runtime';
 
 export type { ReplicaStatus as ReplicaProgress, VoterChange } from '@tidemark/raft';
 
@@ -33,4 +33,5 @@ export interface QuorumContext {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly metadata: ClusterMetadataNode;
+  readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
 }

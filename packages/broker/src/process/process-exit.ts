@@ -1,0 +1,30 @@
+// Ends the process, also while its disk hangs. `process.exit` waits for the threads of Node's pool. If one of them is stuck in a system call,
+// the process would keep its sockets open without responding, and ignore further signals.
+
+import type { DiskStatus } from '@tidemark/runtime';
+import type { Logger } from 'pino';
+
+/** An operation that has stalled for this long may never return, in ms. */
+const STALLED_MS = 1_000;
+
+export class ProcessExit {
+  /** Undefined until the node uses its disk. */
+  disk: Pick<DiskStatus, 'stalledMs' | 'problem'> | undefined;
+  readonly #log: Logger;
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
+
+  /** Exits with `code`, or with SIGKILL if a disk operation is stalled. */
+  now(code: number): never {
+    const { stalledMs = 0, problem } = this.disk ?? {};
+    if (stalledMs >= STALLED_MS || (stalledMs > 0 && problem !== undefined)) {
+      // Not `fatal`, after which pino syncs the log's file.
+      this.#log.error({ code }, 'the process kills itself, because an exit would wait for the disk');
+      // Process 1 of a container cannot kill itself. Its supervisor does that after the grace period.
+      process.kill(process.pid, 'SIGKILL');
+    }
+    process.exit(code);
+  }
+}
