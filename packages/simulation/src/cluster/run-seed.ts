@@ -7,6 +7,7 @@ import { type KafkaLoad, type KafkaLoadOptions } from '../kafka/kafka-load.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
 import { ClientHistory } from './checkers/client-history.ts';
 import { type Schedule } from './faults/faults.ts';
+import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
 import { GroupHistory } from './checkers/group-history.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { type ClientShare, drawLoads, type Loads } from './loads/loads.ts';
@@ -39,6 +40,8 @@ export type KafkaLoadFactory = (
   prng: SimPrng,
 ) => KafkaLoad;
 
+type Trial = Trouble | 'hanging-disk';
+
 export interface SeedOptions {
   readonly seed: number;
   readonly factory: NodeFactory;
@@ -53,8 +56,11 @@ export interface SeedOptions {
   readonly kafka?: KafkaLoadFactory | undefined;
   /** Minimum number of events in the safety phase. Default: 20,000. */
   readonly minEvents?: number;
-  /** Ends the run with a `ReachabilityTrial`. By default one in `TRIAL_ONE_IN` seeds does, with alternating troubles. */
-  readonly trial?: Trouble;
+  /**
+   * Ends the run with a `ReachabilityTrial` or a `HangingDiskTrial`. By default one in `TRIAL_ONE_IN` seeds has the former, with alternating
+   * troubles, and two the latter.
+   */
+  readonly trial?: Trial;
 }
 
 export interface SeedResult {
@@ -231,7 +237,8 @@ class SeedRun {
     const { seed, trial = loads.isLean === true ? undefined : trialOf(seed) } = this.#options;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
-    await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();
+    if (trial === 'hanging-disk') await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
+    else await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();
   }
 
   get #hasFailed(): boolean {
@@ -312,8 +319,9 @@ class SeedRun {
   }
 }
 
-function trialOf(seed: number): Trouble | undefined {
-  return seed % TRIAL_ONE_IN === 1 ? troubles[Math.floor(seed / TRIAL_ONE_IN) % troubles.length] : undefined;
+function trialOf(seed: number): Trial | undefined {
+  if (seed % TRIAL_ONE_IN === 1) return troubles[Math.floor(seed / TRIAL_ONE_IN) % troubles.length];
+  return seed % TRIAL_ONE_IN === 0 ? undefined : 'hanging-disk';
 }
 
 /** Saved runs in test/regressions depend on these labels and their order, because their workloads used the same streams. */

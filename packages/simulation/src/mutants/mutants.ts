@@ -5,6 +5,7 @@ import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
+import { hangingDiskMutants } from './hanging-disk-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import { type Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
@@ -122,6 +123,7 @@ export const mutants: readonly Mutant[] = [
   ...kafkaMutants,
   ...groupMutants,
   ...reachabilityMutants,
+  ...hangingDiskMutants,
   ...upkeepMutants,
   ...outageMutants,
   ...fileMutants,

@@ -48,6 +48,8 @@ export const checkerNames = [
   'group-offset-lost',
   /** A leader that others could not reach continued to lead, or returned too early. */
   'unreachable-leader',
+  /** A node whose disk hangs kept a role or stopped the others, or did not return when its disk worked again. */
+  'hanging-disk',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
   /** Compaction or retention did not remove records, readers still get them, or a lookup by time stops at a removed record. */

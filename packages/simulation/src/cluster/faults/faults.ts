@@ -6,7 +6,7 @@ import { crashModes } from '../../ports/crash-survivors.ts';
 import { type DiskOperation } from '../../ports/disk-step.ts';
 import { type NetworkFaults } from '../../ports/sim-network.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
-import { type EndMode } from '../nodes/sim-host.ts';
+import { type EndMode, type HangScope, hangScopes } from '../nodes/sim-host.ts';
 import { damagedKinds, type DamagedKind } from './damaged-files.ts';
 
 export type PartitionShape = 'halves' | 'isolate-leader' | 'isolate-one' | 'bridge' | 'one-way' | 'ring';
@@ -84,6 +84,13 @@ export type Fault = Timed &
     | { readonly type: 'disk-full'; readonly bytes: number }
     | { readonly type: 'short-writes'; readonly oneIn: number }
     | { readonly type: 'slow-disk'; readonly factor: number }
+    | {
+        /** Operations do not return for `forMs` and `moreMs`, which is often long enough for the node to withdraw. */
+        readonly type: 'hang-disk';
+        readonly scope: HangScope;
+        readonly victims: Victims;
+        readonly moreMs: number;
+      }
     | { readonly type: 'transfer' }
     | { readonly type: 'elect-leaders' }
     | { readonly type: 'reassign' }
@@ -230,6 +237,15 @@ const kinds: readonly (readonly [weight: number, draw: (prng: SimPrng) => Untime
   [3, (prng) => ({ type: 'disk-full', bytes: prng.below(4) * 4096 })],
   [4, () => ({ type: 'short-writes', oneIn: 3 })],
   [4, (prng) => ({ type: 'slow-disk', factor: anyOf(prng, [5, 30]) })],
+  [
+    8,
+    (prng) => ({
+      type: 'hang-disk',
+      scope: anyOf(prng, hangScopes),
+      victims: anyOf(prng, ['one', 'one', 'leader', 'leader', 'minority', 'all']),
+      moreMs: anyOf(prng, [0, 800, 1_200]),
+    }),
+  ],
   [8, () => ({ type: 'transfer' })],
   [5, () => ({ type: 'elect-leaders' })],
   [6, () => ({ type: 'reassign' })],

@@ -147,6 +147,8 @@ export class Nemesis {
         host.diskFactor = fault.factor;
         return () => void (host.diskFactor = 1);
       }
+      case 'hang-disk':
+        return this.#hangDisks(fault, prng);
       case 'transfer':
         this.#ask(
           (host) => host.node!.transferLeadership(this.#transferTarget(prng), COMMAND_TIMEOUT_MS),
@@ -200,6 +202,16 @@ export class Nemesis {
     else host.end(mode);
     host.damagedFiles.plan(kind, prng);
     return () => this.#startOnceStopped(host);
+  }
+
+  #hangDisks({ victims, scope, moreMs }: Extract<Fault, { type: 'hang-disk' }>, prng: SimPrng): () => void {
+    const hosts = this.#victims(victims, prng);
+    for (const host of hosts) host.hangDisk(scope);
+    const release = (): void => {
+      // After healing, a trial may have made the disk hang again.
+      if (!this.#isHealing) for (const host of hosts) host.releaseDisk();
+    };
+    return () => void this.#world.clock.after(moreMs, release);
   }
 
   #restart(hosts: readonly SimHost[]): void {

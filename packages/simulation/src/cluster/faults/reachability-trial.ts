@@ -40,35 +40,9 @@ export class ReachabilityTrial {
   async run(): Promise<void> {
     // A session whose heartbeats were lost in the last faults can still expire.
     await this.#world.clock.advance(REST_MS);
-    await this.#allServe();
+    await untilAllServe(this.#world);
     await this.#sparesTheHealthy();
     if (this.#world.violations.first === undefined) await this.#replacesTheUnreachable();
-  }
-
-  /** A broker that failed or was stopped shortly before everything healed may still be starting or shutting down. */
-  async #allServe(): Promise<void> {
-    const { clock, violations } = this.#world;
-    const startMs = clock.monotonicMs();
-    for (;;) {
-      // The session of a broker that is starting may still be that of its previous process.
-      const missing =
-        this.#world.hosts.find(({ node, isStopping }) => isStopping || node?.replicas === undefined) ??
-        this.#fenced();
-      if (missing === undefined) return;
-      if (clock.monotonicMs() - startMs >= RETURN_MS) {
-        violations.report(
-          'liveness',
-          `broker ${missing.id} does not serve clients ${RETURN_MS} ms after all faults ended`,
-        );
-        return;
-      }
-      await clock.advance(SLICE_MS);
-    }
-  }
-
-  #fenced(): SimHost | undefined {
-    const image = this.#world.furthest();
-    return this.#world.hosts.find(({ id }) => image?.isFenced(id) === true);
   }
 
   async #sparesTheHealthy(): Promise<void> {
@@ -98,7 +72,7 @@ export class ReachabilityTrial {
     const endMs = clock.monotonicMs() + forMs;
     while (clock.monotonicMs() < endMs && violations.first === undefined) {
       await clock.advance(SLICE_MS);
-      const fenced = this.#fenced();
+      const fenced = firstFenced(this.#world);
       if (fenced !== undefined) {
         violations.report('healthy-broker-fenced', `broker ${fenced.id} was fenced although it was healthy`);
       }
@@ -157,6 +131,32 @@ export class ReachabilityTrial {
       .flatMap((host) => (host === victim || host.node === undefined ? [] : [host.node]))
       .sort((a, b) => b.image.offset - a.image.offset)[0];
   }
+}
+
+/** A broker that failed or was stopped shortly before everything healed may still be starting or shutting down. */
+export async function untilAllServe(world: SimWorld): Promise<void> {
+  const { clock, violations } = world;
+  const startMs = clock.monotonicMs();
+  for (;;) {
+    // The session of a broker that is starting may still be that of its previous process.
+    const missing =
+      world.hosts.find(({ node, isStopping }) => isStopping || node?.replicas === undefined) ??
+      firstFenced(world);
+    if (missing === undefined) return;
+    if (clock.monotonicMs() - startMs >= RETURN_MS) {
+      violations.report(
+        'liveness',
+        `broker ${missing.id} does not serve clients ${RETURN_MS} ms after all faults ended`,
+      );
+      return;
+    }
+    await clock.advance(SLICE_MS);
+  }
+}
+
+function firstFenced(world: SimWorld): SimHost | undefined {
+  const image = world.furthest();
+  return world.hosts.find(({ id }) => image?.isFenced(id) === true);
 }
 
 const bothWays = (a: NodeId, b: NodeId): readonly (readonly [NodeId, NodeId])[] => [

@@ -115,10 +115,21 @@ export class RecordLoad {
     this.#isStopped = true;
   }
 
+  /** Makes every producer send one more batch, also after `stop`. */
+  produceOnce(): void {
+    if (this.#isCreated) for (const producer of this.#producers) producer.produce();
+  }
+
+  /** The acknowledgement that a producer waits for, or undefined. */
+  get unacknowledged(): string | undefined {
+    const busy = this.#producers.find(({ isIdle }) => !isIdle);
+    return busy && `an acknowledgement for a producer of ${busy.name} (${busy.lastFailure})`;
+  }
+
   /** Why the replicas are not identical or the producers are not done yet, or undefined. */
   get missing(): string | undefined {
-    const busy = this.#producers.find(({ isIdle }) => !isIdle);
-    if (busy !== undefined) return `an acknowledgement for a producer of ${busy.name} (${busy.lastFailure})`;
+    const { unacknowledged } = this;
+    if (unacknowledged !== undefined) return unacknowledged;
     for (const place of this.#places()) {
       const name = partitionName(place.topic, place.partition);
       if (place.isr.length < place.replicas.length) return `in-sync replicas of ${name}: ${place.isr.join()}`;

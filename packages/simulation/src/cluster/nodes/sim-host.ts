@@ -4,7 +4,8 @@
 import { DiskError, TidemarkError, type NetworkMessage, type NodeId, type Term } from '@tidemark/core';
 import { decodeMessage, type PeerEndpoint, type RaftObserver, type ReplicaKey } from '@tidemark/raft';
 import { type CrashMode } from '../../ports/crash-survivors.ts';
-import { type InjectedFault } from '../../ports/disk-step.ts';
+import { DiskHang } from '../../ports/disk-hang.ts';
+import { type DiskOperation, type InjectedFault } from '../../ports/disk-step.ts';
 import { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
@@ -15,6 +16,16 @@ import { type WorldParts } from './world-parts.ts';
 
 /** How a process ends: by a kill, which does not affect the disk, or by a power failure, whose mode decides what survives. */
 export type EndMode = CrashMode | 'kill';
+
+/** What hangs: some operations of both the disk and the store, all operations of one of them, or everything. */
+export const hangScopes = ['syncs', 'writes', 'reads', 'log', 'store', 'everything'] as const;
+export type HangScope = (typeof hangScopes)[number];
+
+const hangingOperations: Partial<Record<HangScope, readonly DiskOperation[]>> = {
+  syncs: ['sync', 'syncDirectory'],
+  writes: ['write'],
+  reads: ['read'],
+};
 
 export interface DiskTrouble {
   /** The operations that fail. Undefined: only `capacityBytes` or `shortWriteOneIn` applies. */
@@ -41,6 +52,8 @@ export class SimHost {
   readonly endpoint: PeerEndpoint;
   readonly #world: WorldParts;
   readonly #prng: SimPrng;
+  readonly #diskHang = new DiskHang();
+  readonly #storeHang = new DiskHang();
   #disk: SimDisk;
   #store: SimKeyValueStore;
   #directoryId: string;
@@ -252,8 +265,23 @@ export class SimHost {
     this.#disk.shortWriteOneIn = oneIn;
   }
 
+  /** Also applies to later processes. */
+  hangDisk(scope: HangScope): void {
+    this.#world.clock.trace.note('hang', this.id, scope);
+    const isHeld = (operation: DiskOperation): boolean =>
+      hangingOperations[scope]?.includes(operation) ?? true;
+    if (scope !== 'store') this.#diskHang.begin(isHeld);
+    if (scope !== 'log') this.#storeHang.begin(isHeld);
+  }
+
+  releaseDisk(): void {
+    this.#diskHang.release();
+    this.#storeHang.release();
+  }
+
   /** Ends all faults of the disk and the store. */
   mend(): void {
+    this.releaseDisk();
     this.#disk.clearFaults();
     this.#disk.capacityBytes = Infinity;
     this.#disk.shortWriteOneIn = 0;
@@ -271,8 +299,9 @@ export class SimHost {
     this.#trouble = 'none';
   }
 
-  /** With a full disk, a process may fail to start or to shut down cleanly. */
+  /** With a full disk, a process may fail to start or to shut down cleanly. With a hanging one, it may fail to shut down. */
   #mayEnd({ node, isStopping }: Incarnation): boolean {
+    if (isStopping && (this.#diskHang.isActive || this.#storeHang.isActive)) return true;
     return this.#trouble === 'failing' || (this.#trouble === 'full' && (node === undefined || isStopping));
   }
 
@@ -350,6 +379,7 @@ export class SimHost {
   #diskOptions(clock: NodeSimClock | undefined): SimDiskOptions {
     return {
       prng: this.#prng.fork('disk'),
+      hang: this.#diskHang,
       latencyMs: (operation, bytes, prng) => this.#latencyMs(operation, bytes, prng),
       onSyncAfterFailure: (path) => this.#syncedAgain(path),
       ...(clock === undefined ? { trace: this.#world.clock.trace } : { clock }),
@@ -369,6 +399,7 @@ export class SimHost {
   #storeOptions(clock: NodeSimClock | undefined): SimKeyValueStoreOptions {
     return {
       prng: this.#prng.fork('store'),
+      hang: this.#storeHang,
       name: `store-${this.id}`,
       latencyMs: (operation, bytes, prng) => this.#latencyMs(operation, bytes, prng),
       ...(clock === undefined ? { trace: this.#world.clock.trace } : { clock }),

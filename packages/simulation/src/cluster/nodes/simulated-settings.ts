@@ -17,6 +17,7 @@ import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import { type Variant } from './production-variant.ts';
 import { type NodeEnv } from './simulated-node.ts';
 
+export const DISK_HANG_TIMEOUT_MS = 800;
 const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
@@ -98,6 +99,7 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
       limits: { ...usual.schedules.limits, loadChunkBytes: 512, retryMs: 50 },
       commitTimeout: { ...usual.schedules.commitTimeout, ms: 400 },
     },
+    diskHangTimeoutMs: DISK_HANG_TIMEOUT_MS,
     controlledShutdownMs: 1_000,
   };
 }
