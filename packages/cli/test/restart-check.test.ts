@@ -1,6 +1,10 @@
 // Tests which node can be stopped next in a rolling restart.
+import { PassThrough } from 'node:stream';
+import { TidemarkError } from '@tidemark/core';
 import { expect } from 'chai';
-import { restartRows } from '../src/commands/cluster/restart-check.ts';
+import { waitForRestart, type CheckNodes } from '../src/commands/cluster/restart-check.ts';
+import { restartRows } from '../src/commands/cluster/restart-rules.ts';
+import { Interruption } from '../src/interruption.ts';
 
 const voter = (nodeId: number, lastContactMs = 100) =>
   ({
@@ -11,6 +15,8 @@ const partition = (inSyncReplicas: readonly number[]) => ({
   ...{ topic: 'orders', partition: 0, replicaIds: [1, 2, 3], minInsyncReplicas: 2 },
   inSyncReplicas,
 });
+const single = { ...partition([1]), replicaIds: [1], minInsyncReplicas: 1 };
+const pair = (inSyncReplicas: readonly number[]) => ({ ...partition(inSyncReplicas), replicaIds: [2, 3] });
 const quorum = { leaderId: 1, voters: [1, 2, 3].map((id) => voter(id)) };
 const ready = (rows: ReturnType<typeof restartRows>) =>
   rows.filter(({ canRestart }) => canRestart).map(({ nodeId }) => nodeId);
@@ -33,5 +39,51 @@ describe('restart check', () => {
 
   it('allows a single node without partitions', () => {
     expect(ready(restartRows([1], [], { leaderId: 1, voters: [voter(1)] }))).to.deep.equal([1]);
+  });
+
+  it('tells downtime that cannot be avoided from a replica that is behind', () => {
+    const permanent = (rows: ReturnType<typeof restartRows>) =>
+      rows.filter(({ isPermanent }) => isPermanent).map(({ nodeId }) => nodeId);
+    expect(permanent(restartRows([1, 2, 3], [partition([1, 3])], quorum))).to.deep.equal([]);
+    expect(permanent(restartRows([1, 2, 3], [single], quorum))).to.deep.equal([1]);
+    expect(permanent(restartRows([1, 2, 3], [pair([2, 3])], quorum))).to.deep.equal([2, 3]);
+    const twoVoters = { leaderId: 1, voters: [voter(1), voter(2)] };
+    expect(permanent(restartRows([1, 2, 3], [], twoVoters))).to.deep.equal([2, 1]);
+  });
+
+  it('accepts unavoidable downtime on request, once the other replicas are in sync', () => {
+    expect(ready(restartRows([1, 2, 3], [single, pair([2, 3])], quorum, true))).to.deep.equal([2, 3, 1]);
+    expect(ready(restartRows([1, 2, 3], [single, pair([2])], quorum, true))).to.deep.equal([3, 1]);
+  });
+});
+
+describe('waiting for a restart', () => {
+  async function wait(check: CheckNodes, timeoutMs?: number) {
+    const stderr = new PassThrough({ encoding: 'utf8' });
+    const context = {
+      cluster: { brokers: [], clientConfig: {}, patient: timeoutMs !== undefined, timeoutMs: timeoutMs ?? 1 },
+      io: { stdin: stderr, stdout: stderr, stderr, environment: {} },
+      interruption: new Interruption(() => undefined),
+    };
+    const result = await waitForRestart(context, check).catch(String);
+    return { result, printed: (stderr.read() as string | null) ?? '' };
+  }
+
+  it('ends at once if waiting cannot help', async () => {
+    const rows = restartRows([1], [single], quorum);
+    expect(await wait(() => Promise.resolve(rows))).to.deep.equal({ result: rows, printed: '' });
+  });
+
+  it('says what it waits for, and fails after the timeout', async () => {
+    const rows = restartRows([1], [partition([1, 3])], quorum);
+    const { result, printed } = await wait(() => Promise.resolve(rows), 1);
+    expect(printed).to.equal('waiting: without node 1, writes with acks=all would be rejected: orders:0\n');
+    expect(result).to.contain('(--timeout): without node 1');
+  });
+
+  it('keeps the timeout if the cluster is down or does not respond', async () => {
+    const down = await wait(() => Promise.reject(new TidemarkError('NETWORK_EXCEPTION', 'refused')), 1);
+    expect(down.result).to.contain('(--timeout): NETWORK_EXCEPTION: refused');
+    expect((await wait(() => new Promise(() => undefined), 1)).result).to.contain('has not responded');
   });
 });

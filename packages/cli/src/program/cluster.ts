@@ -21,22 +21,7 @@ export function declareCluster(host: Host, program: Command): void {
     async () => (await load()).clusterHealth,
   );
 
-  runs(
-    host,
-    withCluster(cluster.command('can-restart'))
-      .description('Show which nodes can be restarted now, in the order to take them; exit code 3 if not')
-      .addArgument(new Argument('[node]', 'only this node'))
-      .option('--wait', 'wait until it can be restarted, up to Ctrl-C')
-      .addHelpText(
-        'after',
-        `
-A node can be restarted if every partition keeps min.insync.replicas without it, and the controllers keep their majority.
-
-Example, for each node in turn:
-  tidemark cluster can-restart 2 --wait && systemctl restart tidemark`,
-      ),
-    async () => (await import('../commands/cluster/restart-check.ts')).canRestart,
-  );
+  declareCanRestart(host, cluster);
 
   runs(
     host,
@@ -120,5 +105,26 @@ Features and safeguards that need a new format start to work afterwards. All nod
       .addArgument(new Argument('<file>', 'path of the file'))
       .option('--records', 'for a .log file: print every record, not only the batches'),
     async () => (await import('../commands/records/log-dump.ts')).dumpLog,
+  );
+}
+
+function declareCanRestart(host: Host, cluster: Command): void {
+  runs(
+    host,
+    withCluster(cluster.command('can-restart'))
+      .description('Show which nodes can be restarted now, in the order to take them; exit code 3 if not')
+      .addArgument(new Argument('[node]', 'only this node'))
+      .option('--wait', 'wait until it can be restarted, up to --timeout or Ctrl-C')
+      .option('--allow-unavailable', 'accept downtime that too few replicas or voters make unavoidable')
+      .addHelpText(
+        'after',
+        `
+A node can be restarted if every partition keeps min.insync.replicas without it, and the controllers keep their majority.
+If that is impossible even in a healthy cluster, as with a single replica, the command fails without waiting.
+
+Example, for each node in turn:
+  tidemark cluster can-restart 2 --wait && systemctl restart tidemark`,
+      ),
+    async () => (await import('../commands/cluster/restart-check.ts')).canRestart,
   );
 }

@@ -1,0 +1,93 @@
+// Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in which order to restart them. Pure.
+import type { PartitionExplanation, QuorumDescription, TopicPartition } from '@tidemark/client';
+import { nameOf } from '../../partition-selection.ts';
+
+export interface RestartRow {
+  readonly nodeId: number;
+  readonly canRestart: boolean;
+  /** The node could not be restarted even if all other nodes were healthy, so waiting does not help. */
+  readonly isPermanent: boolean;
+  /** The reasons why the node cannot be restarted, and the downtime that was allowed. */
+  readonly reasons: readonly string[];
+  readonly isController: boolean;
+}
+
+type Replicated = Pick<
+  PartitionExplanation,
+  'topic' | 'partition' | 'replicaIds' | 'inSyncReplicas' | 'minInsyncReplicas'
+>;
+type Quorum = Pick<QuorumDescription, 'voters' | 'leaderId'>;
+
+interface Obstacles {
+  /** They end when other nodes return or catch up. */
+  readonly temporary: readonly string[];
+  /** They follow from the number of replicas or voters. */
+  readonly permanent: readonly string[];
+}
+
+/** A voter without contact to the leader for longer than this does not count towards the majority. */
+const VOTER_SILENT_MS = 2_000;
+/** Number of partitions that a reason lists by name. */
+const NAMED = 3;
+
+/**
+ * Returns one row per node in restart order. The active controller is last, so that the leadership changes only once. With
+ * `allowUnavailable`, downtime that cannot be avoided does not prevent a restart, provided that all other replicas and voters are healthy.
+ */
+export function restartRows(
+  nodeIds: readonly number[],
+  partitions: readonly Replicated[],
+  quorum: Quorum,
+  allowUnavailable = false,
+): readonly RestartRow[] {
+  return nodeIds
+    .map((nodeId): RestartRow => {
+      const found = [partitionObstacles(nodeId, partitions), quorumObstacles(nodeId, quorum)];
+      const temporary = found.flatMap((each) => each.temporary);
+      const permanent = found.flatMap((each) => each.permanent);
+      const isPermanent = permanent.length > 0 && !allowUnavailable;
+      return {
+        nodeId,
+        canRestart: temporary.length === 0 && !isPermanent,
+        isPermanent,
+        reasons: [...temporary, ...permanent],
+        isController: nodeId === quorum.leaderId,
+      };
+    })
+    .sort((a, b) => Number(a.isController) - Number(b.isController) || a.nodeId - b.nodeId);
+}
+
+function partitionObstacles(nodeId: number, partitions: readonly Replicated[]): Obstacles {
+  const hosted = partitions.filter(({ replicaIds }) => replicaIds.includes(nodeId));
+  const needed = ({ minInsyncReplicas }: Replicated): number => Math.max(1, minInsyncReplicas);
+  const others = (ids: readonly number[]): number => ids.filter((id) => id !== nodeId).length;
+  const lagging = hosted.filter(
+    (each) => others(each.inSyncReplicas) < Math.min(needed(each), others(each.replicaIds)),
+  );
+  const tooSmall = hosted.filter((each) => others(each.replicaIds) < needed(each));
+  return {
+    temporary: listed('writes with acks=all would be rejected', lagging),
+    permanent: listed('writes with acks=all need every replica of', tooSmall),
+  };
+}
+
+function quorumObstacles(nodeId: number, { voters, leaderId }: Quorum): Obstacles {
+  const others = voters.filter((voter) => voter.nodeId !== nodeId);
+  if (others.length === voters.length || others.length === 0) return { temporary: [], permanent: [] };
+  const majority = Math.floor(voters.length / 2) + 1;
+  const left = others.filter(
+    ({ nodeId: id, lastContactMs }) =>
+      id === leaderId || (lastContactMs >= 0 && lastContactMs <= VOTER_SILENT_MS),
+  ).length;
+  const tooFew = `only ${left} of ${voters.length} controllers would be left, and ${majority} are needed`;
+  return {
+    temporary: left < Math.min(majority, others.length) ? [tooFew] : [],
+    permanent: others.length < majority ? [`a quorum of ${voters.length} controllers needs all of them`] : [],
+  };
+}
+
+function listed(what: string, partitions: readonly TopicPartition[]): readonly string[] {
+  if (partitions.length === 0) return [];
+  const names = partitions.slice(0, NAMED).map(nameOf).join(', ');
+  return [`${what}: ${partitions.length > NAMED ? `${names} and ${partitions.length - NAMED} more` : names}`];
+}
