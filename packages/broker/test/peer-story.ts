@@ -84,7 +84,7 @@ export class ThreeNodes {
   readonly limitBytes = LIMIT_BYTES;
   readonly nodes: readonly [TcpNetwork, TcpNetwork, TcpNetwork];
   readonly rejected: string[] = [];
-  readonly mismatches: string[] = [];
+  readonly problems: string[] = [];
   readonly #listeners = new Map<number, PeerListener>();
   /** Includes those of addresses that a node no longer has. */
   readonly #all: PeerListener[] = [];
@@ -100,7 +100,7 @@ export class ThreeNodes {
         maxMessageBytes: LIMIT_BYTES,
         received: new ReceiveMemory(LIMIT_BYTES),
         onRejected: (_address, reason) => this.rejected.push(reason),
-        onMismatch: (_address, cause) => this.mismatches.push(cause),
+        onProblem: (_address, cause) => this.problems.push(cause),
         ...options,
       });
     this.nodes = [node(1), node(2), node(3)];
@@ -117,9 +117,9 @@ export class ThreeNodes {
   }
 
   /** From now on, other nodes connect to `node` at this port. Undefined if it has no address. */
-  move(node: number, port: number | undefined): void {
+  move(node: number, port: number | undefined, host = LOCAL): void {
     if (port === undefined) this.#endpoints.delete(node);
-    else this.#endpoints.set(node, { host: LOCAL, port });
+    else this.#endpoints.set(node, { host, port });
   }
 
   /** Accepts connections to `node`, on a free port by default. */

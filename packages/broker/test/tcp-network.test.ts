@@ -1,11 +1,13 @@
+import type { LookupAddress } from 'node:dns';
 import { connect, type Socket } from 'node:net';
 import { expect } from 'chai';
 import { networkConformance } from '@tidemark/simulation';
 import type { NodeId } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/rpc';
 import { encodeHello, HELLO_BYTES, PROTOCOL_VERSION } from '../src/network/handshake.ts';
+import { STALE_AFTER_MS } from '../src/network/host-lookup.ts';
 import { HELLO_TIMEOUT_MS } from '../src/network/incoming-connection.ts';
-import { PEER_CONNECT_TIMEOUT_MS } from '../src/network/outgoing-connection.ts';
+import { CONNECT_STEP_TIMEOUT_MS, SLOW_CONNECT_MS } from '../src/network/outgoing-connection.ts';
 import { RETRY_AFTER_MS } from '../src/network/peer-link.ts';
 import {
   answerTo,
@@ -149,7 +151,7 @@ describe('TcpNetwork', () => {
     three.move(2, mute.port);
     const sending = setInterval(() => a.send(b.self, new Uint8Array(1)), 5);
     await until(() => mute.sockets.length === 1);
-    clock.fire(PEER_CONNECT_TIMEOUT_MS);
+    clock.fire(SLOW_CONNECT_MS);
     await until(() => mute.sockets.length === 2);
     clearInterval(sending);
     expect(refusals).to.equal(0);
@@ -168,7 +170,7 @@ describe('TcpNetwork', () => {
     expect(taken, 'the queue is bounded').to.equal(4);
     await sendUntilHeard(a, c, 7);
     // The attempt is abandoned after the timeout, and the next one gets no response either.
-    clock.fire(PEER_CONNECT_TIMEOUT_MS);
+    clock.fire(SLOW_CONNECT_MS);
     const retry = setInterval(() => a.send(b.self, new Uint8Array([1])), 10);
     await until(() => mute.sockets.length === 2);
     clearInterval(retry);
@@ -177,8 +179,65 @@ describe('TcpNetwork', () => {
     mute.server.close();
     await new Promise((resolve) => setImmediate(resolve));
     await three.listen(2, mute.port);
-    clock.fire(PEER_CONNECT_TIMEOUT_MS);
+    clock.fire(SLOW_CONNECT_MS);
     await sendUntilHeard(a, b, 9);
+  });
+
+  it('connects however long the DNS lookup takes, and later uses the previous address meanwhile', async () => {
+    const clock = new HandClock();
+    const lookups: (() => void)[] = [];
+    const resolveHost = () =>
+      new Promise<LookupAddress[]>((resolve) =>
+        lookups.push(() => resolve([{ address: '127.0.0.1', family: 4 }])),
+      );
+    const [a, b] = (await start({ clock, resolveHost })).nodes;
+    three.move(2, three.portOf(2), 'node-2.test');
+    const heard = sendUntilHeard(a, b, 1);
+    await until(() => {
+      clock.fire(SLOW_CONNECT_MS);
+      clock.fire(CONNECT_STEP_TIMEOUT_MS);
+      return three.problems.length === 3;
+    });
+    expect(three.problems[0]).to.contain('the DNS lookup is not complete after 1000 ms');
+    expect(lookups.length, 'all attempts share one lookup').to.equal(1);
+    lookups[0]!();
+    await heard;
+    const arrived = new Promise((resolve) => b.onMessage(({ payload }) => payload[0] === 2 && resolve(true)));
+    a.send(b.self, new Uint8Array([2]), 'bulk');
+    await until(() => lookups.length === 2);
+    clock.fire(STALE_AFTER_MS);
+    await arrived;
+  });
+
+  it('connects if every handshake is slow', async () => {
+    const clock = new HandClock();
+    const handshakes: (() => void)[] = [];
+    const secure = (socket: Socket) =>
+      new Promise<Socket>((resolve) => handshakes.push(() => resolve(socket)));
+    const [a, b] = (await start({ clock, secure })).nodes;
+    const heard = sendUntilHeard(a, b, 1);
+    for (const attempts of [1, 2, 3]) {
+      await until(() => handshakes.length === attempts);
+      clock.fire(SLOW_CONNECT_MS);
+    }
+    expect(three.problems[0]).to.contain('the TLS handshake is not complete');
+    handshakes[0]!();
+    await heard;
+  });
+
+  it('reports the step at which a connection failed, and the cause', async () => {
+    const unknown = Object.assign(new Error('getaddrinfo ENOTFOUND node-2.test'), { code: 'ENOTFOUND' });
+    const [a, b] = (await start({ resolveHost: () => Promise.reject(unknown) })).nodes;
+    three.move(2, 1, 'node-2.test');
+    a.send(b.self, new Uint8Array(1));
+    await until(() => three.problems.length === 1);
+    three.move(2, (await server((socket) => socket.once('data', () => socket.end()))).port);
+    a.send(b.self, new Uint8Array(1));
+    await until(() => three.problems.length === 2);
+    expect(three.problems).to.deep.equal([
+      'the DNS lookup failed: getaddrinfo ENOTFOUND node-2.test',
+      'the handshake between the nodes failed: the other side closed the connection',
+    ]);
   });
 
   it('replaces an established connection whose other side is silent', async () => {
@@ -252,14 +311,14 @@ describe('TcpNetwork', () => {
     const [a, b] = (await start()).nodes;
     three.move(2, three.portOf(3));
     a.send(b.self, new Uint8Array(1));
-    await until(() => three.mismatches.length === 1);
-    expect(three.mismatches[0]).to.contain('it is node 3, not node 2');
+    await until(() => three.problems.length === 1);
+    expect(three.problems[0]).to.contain('it is node 3, not node 2');
     expect(three.rejected[0]).to.contain('it looks for node 2, but this is node 3');
     const web = await server((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
     three.move(2, web.port);
     a.send(b.self, new Uint8Array(1));
-    await until(() => three.mismatches.length === 2);
-    expect(three.mismatches[1]).to.contain('not a Tidemark node, but uses HTTP');
+    await until(() => three.problems.length === 2);
+    expect(three.problems[1]).to.contain('not a Tidemark node, but uses HTTP');
   });
 });
 

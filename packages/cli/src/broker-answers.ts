@@ -9,8 +9,8 @@ import type { ClusterSettings } from './command-context.ts';
  */
 export const ANSWER_MS = 2_000;
 
-export function answerTimeoutMs({ patient, timeoutMs }: ClusterSettings): number {
-  return patient ? timeoutMs : ANSWER_MS;
+export function answerTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: ClusterSettings): number {
+  return patient ? timeoutMs : ANSWER_MS + dnsAllowanceMs;
 }
 
 /** Returns one line without a line break. `what` names the missing data, e.g. `traffic`. */

@@ -35,6 +35,8 @@ export interface ClusterSettings {
   readonly timeoutMs: number;
   /** True if the user has set a timeout. The command then keeps trying until it expires, even if no broker can be reached. */
   readonly patient: boolean;
+  /** What to add to short default timeouts because DNS is slow, in ms. Default: 0. */
+  readonly dnsAllowanceMs?: number;
   /** `-X name=value` settings with Kafka's names. The client validates them. */
   readonly clientConfig: Readonly<Record<string, string>>;
 }

@@ -2,6 +2,7 @@ import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { HeldLookups } from './held-lookups.ts';
 import { TidemarkError } from '@tidemark/core';
 import type { Clock, Timer } from '@tidemark/core';
 import {
@@ -166,12 +167,27 @@ describe('Channel', () => {
     const call = rejection(channel.unary(clusterService.DescribeCluster, {}));
     await until(() => mute.sockets.length === 1);
     clock.fire(700);
-    expect((await call).error).to.equal('NETWORK_EXCEPTION');
+    expect((await call).message).to.match(/^NETWORK_EXCEPTION: .* no connection within 700 ms/);
     expect(channel.recreated).to.equal(1);
     const again = rejection(channel.unary(clusterService.DescribeCluster, {}));
     await until(() => mute.sockets.length === 2);
     clock.fire(3000);
-    expect((await again).error).to.equal('REQUEST_TIMED_OUT');
+    expect((await again).message).to.match(/^REQUEST_TIMED_OUT: .* there is no connection yet/);
+  });
+
+  it('does not count a slow DNS lookup against the time for connecting or for a probe', async () => {
+    const address = (await startServer()).replace('127.0.0.1', 'slow.test');
+    const dns = new HeldLookups();
+    closing.push(() => dns.restore());
+    const channel = channelTo(address);
+    const [call, probe] = [channel.unary(clusterService.DescribeCluster, {}), channel.probe()];
+    await until(() => dns.count === 2);
+    clock.fire(700);
+    clock.fire(2000);
+    dns.release(2);
+    expect((await call).clusterId).to.equal('c');
+    expect((await probe).state).to.equal('http2');
+    expect(channel.recreated).to.equal(0);
   });
 
   it('replaces an unresponsive connection after an earlier refused one', async () => {

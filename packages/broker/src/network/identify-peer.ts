@@ -1,13 +1,13 @@
 // Asks the PEER listener at an address for the ID of its node. Every version responds to a handshake before it checks the recipient.
 
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import type { NodeId } from '@tidemark/core';
+import { connect, isIP, type Socket } from 'node:net';
+import type { NodeId, Timer } from '@tidemark/core';
 import type { PeerEndpoint } from '@tidemark/raft';
 import { ANY_NODE, encodeHello, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
 import type { TcpNetworkOptions } from './tcp-network.ts';
 
-/** Includes the name lookup. */
+/** Starts after the DNS lookup, in ms. */
 const TIMEOUT_MS = 10_000;
 
 /** Resolves with the ID, or with the reason why it is unknown. Never rejects. */
@@ -16,9 +16,14 @@ export async function identifyPeer(
   { host, port }: PeerEndpoint,
 ): Promise<NodeId | string> {
   const plain = connect({ host, port });
-  const deadline = clock.setTimer(TIMEOUT_MS, () =>
-    plain.destroy(new Error(`no response within ${TIMEOUT_MS} ms`)),
-  );
+  let deadline: Timer | undefined;
+  const startDeadline = (): void => {
+    deadline = clock.setTimer(TIMEOUT_MS, () =>
+      plain.destroy(new Error(`no response within ${TIMEOUT_MS} ms`)),
+    );
+  };
+  if (isIP(host) === 0) plain.once('lookup', startDeadline);
+  else startDeadline();
   // The awaited operations report errors.
   plain.on('error', () => undefined);
   try {
@@ -36,7 +41,7 @@ export async function identifyPeer(
     // The error for a name with several addresses has only a code.
     return (cause as Error).message || String((cause as NodeJS.ErrnoException).code);
   } finally {
-    deadline.cancel();
+    deadline?.cancel();
     plain.destroy();
   }
 }

@@ -1,38 +1,45 @@
-// The sending side of one connection to a node: TCP, optionally TLS, the handshake, and then messages. Contract: `onEnd` is called once,
-// when the connection cannot be established or breaks, but not after `close`.
+// The sending side of one connection to a node: DNS, TCP, optionally TLS, the handshake, and then messages. Contract: `onEnd` is called
+// once, when the connection cannot be established or breaks, but not after `close`.
 
-import { connect, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { hostAndPort, type Clock, type NodeId, type Timer } from '@tidemark/core';
 import type { PeerEndpoint } from '@tidemark/raft';
 import { BEAT, LENGTH_BYTES } from './frame-reader.ts';
 import { encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
+import type { HostLookup } from './host-lookup.ts';
 
-/**
- * Time limit for establishing a connection, including TLS and the handshake, in ms. Nodes normally respond within milliseconds. The caller
- * retries.
- */
-export const PEER_CONNECT_TIMEOUT_MS = 1000;
+/** An attempt is slow after this time, in ms. Nodes normally respond within milliseconds. */
+export const SLOW_CONNECT_MS = 1_000;
+/** Time limit for each step after the DNS lookup, in ms. */
+export const CONNECT_STEP_TIMEOUT_MS = 30_000;
+/** Time limit for each address of a name except the last one, in ms. With Node's 250 ms, the first address of a distant node always fails. */
+const ADDRESS_TIMEOUT_MS = 2_000;
 /** Time for sending the remaining messages after `close`, in ms. */
 const CLOSE_TIMEOUT_MS = 500;
 
 /** `refused`: the host refuses connections, so the process does not run. */
 export type ConnectionEnd = 'refused' | 'failed';
 
+type Step = 'the DNS lookup' | 'the TCP connection' | 'the TLS handshake' | 'the handshake between the nodes';
+
 export interface OutgoingConnectionOptions {
   readonly self: NodeId;
   readonly to: NodeId;
   readonly endpoint: PeerEndpoint;
   readonly clock: Clock;
+  readonly hosts: Pick<HostLookup, 'addressesOf'>;
   /** A peer without a sign of life for this time is lost, in ms. */
   readonly silenceMs: number;
   /** Performs the TLS handshake. Default: plaintext. */
   readonly secure?: ((socket: Socket, host: string) => Promise<Socket>) | undefined;
   /** The connection can be used. */
   readonly onOpen: () => void;
+  /** The connection is not open after `SLOW_CONNECT_MS`. The attempt continues. */
+  readonly onSlow: () => void;
   readonly onEnd: (end: ConnectionEnd) => void;
-  /** Reports that the address belongs to another node or another program, or that TLS failed. */
-  readonly onMismatch: (address: string, cause: string) => void;
+  /** Reports why an attempt is slow, or why the connection failed. Not called if the other node has ended or refuses connections. */
+  readonly onProblem: (address: string, cause: string) => void;
 }
 
 const beat = Buffer.alloc(LENGTH_BYTES);
@@ -41,26 +48,37 @@ beat.writeUInt32BE(BEAT);
 export class OutgoingConnection {
   readonly #options: OutgoingConnectionOptions;
   readonly #hello = new HelloReader();
-  readonly #deadline: Timer;
+  readonly #slow: Timer;
+  #step: Step = 'the DNS lookup';
+  #deadline: Timer | undefined;
   /** The TCP connection, and after the TLS handshake the encrypted one. */
   #socket: Socket;
   #heartbeat: Heartbeat | undefined;
-  /** During the TLS handshake, `secure` reports why the connection ends. */
-  #isSecuring = false;
   #isWriting = false;
   #isOver = false;
 
   constructor(options: OutgoingConnectionOptions) {
     this.#options = options;
     const { endpoint, clock, secure } = options;
-    this.#socket = connect({ host: endpoint.host, port: endpoint.port, noDelay: true });
-    this.#socket.on('error', (error) => this.#closed(isRefusal(error) ? 'refused' : 'failed'));
-    this.#socket.on('close', () => this.#closed('failed'));
+    this.#slow = clock.setTimer(SLOW_CONNECT_MS, () => {
+      this.#report(`${this.#step} is not complete after ${SLOW_CONNECT_MS} ms; still trying`);
+      options.onSlow();
+    });
+    if (isIP(endpoint.host) !== 0) this.#begin('the TCP connection');
+    this.#socket = connect({
+      host: endpoint.host,
+      port: endpoint.port,
+      noDelay: true,
+      lookup: this.#lookup,
+      autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: ADDRESS_TIMEOUT_MS,
+    });
+    this.#socket.on('error', (error) => this.#closed(error));
+    this.#socket.on('close', () => this.#closed(undefined));
     this.#socket.once('connect', () => {
       if (secure === undefined) this.#greet();
       else this.#secure(secure);
     });
-    this.#deadline = clock.setTimer(PEER_CONNECT_TIMEOUT_MS, () => this.#end('failed'));
   }
 
   /** Writes all parts at once. `onWritten` is called when the system has taken them. The previous write must be finished. */
@@ -91,13 +109,42 @@ export class OutgoingConnection {
     this.#socket.end();
   }
 
+  /** With `autoSelectFamily`, Node always asks for all addresses. */
+  readonly #lookup: LookupFunction = (host, _options, callback) => {
+    this.#options.hosts.addressesOf(host).then(
+      (addresses) => {
+        if (this.#isOver) return;
+        this.#begin('the TCP connection');
+        callback(null, [...addresses]);
+      },
+      (error: unknown) => callback(error as Error, []),
+    );
+  };
+
+  #begin(step: Step): void {
+    this.#step = step;
+    this.#deadline?.cancel();
+    this.#deadline = this.#options.clock.setTimer(CONNECT_STEP_TIMEOUT_MS, () =>
+      this.#fail(`${step} is not complete after ${CONNECT_STEP_TIMEOUT_MS} ms`),
+    );
+  }
+
   #stopTimers(): void {
-    this.#deadline.cancel();
+    this.#slow.cancel();
+    this.#deadline?.cancel();
     this.#heartbeat?.stop();
   }
 
-  #closed(end: ConnectionEnd): void {
-    if (!this.#isSecuring) this.#end(end);
+  #closed(error: Error | undefined): void {
+    // During the TLS handshake, `secure` reports why the connection ends.
+    if (this.#step === 'the TLS handshake') return;
+    const errors = error === undefined ? [] : errorsIn(error);
+    if (errors.length > 0 && errors.every(({ code }) => code === 'ECONNREFUSED')) this.#end('refused');
+    else if (this.#heartbeat === undefined) {
+      const cause = errors.map(({ message }) => message).join('; ') || 'the other side closed the connection';
+      this.#fail(`${this.#step} failed: ${cause}`);
+    } else if (errors.every(({ code }) => code === 'ECONNRESET' || code === 'EPIPE')) this.#end('failed');
+    else this.#fail(`the connection broke: ${errors[0]!.message}`);
   }
 
   #end(end: ConnectionEnd): void {
@@ -109,26 +156,25 @@ export class OutgoingConnection {
   }
 
   #secure(secure: (socket: Socket, host: string) => Promise<Socket>): void {
-    this.#isSecuring = true;
+    this.#begin('the TLS handshake');
     secure(this.#socket, this.#options.endpoint.host).then(
       (secured) => {
-        this.#isSecuring = false;
         this.#socket = secured;
         if (this.#isOver) {
           secured.destroy();
           return;
         }
-        secured.on('close', () => this.#end('failed'));
+        secured.on('error', (error) => this.#closed(error));
+        secured.on('close', () => this.#closed(undefined));
         this.#greet();
       },
-      (cause: unknown) => {
-        if (!this.#isOver) this.#mismatch(cause instanceof Error ? cause.message : String(cause));
-      },
+      (cause: unknown) => this.#fail(cause instanceof Error ? cause.message : String(cause)),
     );
   }
 
   #greet(): void {
     const { self, to } = this.#options;
+    this.#begin('the handshake between the nodes');
     this.#socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     this.#socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to }));
   }
@@ -145,33 +191,33 @@ export class OutgoingConnection {
     const { hello, stranger } = this.#hello;
     const fault = stranger ?? (hello && helloFault(hello, self, to));
     if (fault !== undefined) {
-      this.#mismatch(fault);
+      this.#fail(fault);
       return;
     }
     if (hello === undefined) return;
-    this.#deadline.cancel();
+    this.#stopTimers();
     this.#heartbeat = new Heartbeat({
       ...{ clock, silenceMs },
       beat: () => {
         if (!this.#isWriting) this.#socket.write(beat);
       },
-      onSilent: () => this.#end('failed'),
+      onSilent: () => this.#fail(`no sign of life for ${silenceMs} ms`),
     });
     onOpen();
   }
 
-  #mismatch(cause: string): void {
-    const { endpoint, onMismatch } = this.#options;
-    onMismatch(hostAndPort(endpoint.host, endpoint.port), cause);
+  #fail(cause: string): void {
+    if (this.#isOver) return;
+    this.#report(cause);
     this.#end('failed');
+  }
+
+  #report(cause: string): void {
+    const { endpoint, onProblem } = this.#options;
+    onProblem(hostAndPort(endpoint.host, endpoint.port), cause);
   }
 }
 
-/** A host name can have several addresses. It counts as refused only if all of them refuse the connection. */
-const isRefusal = (error: Error): boolean =>
-  error instanceof AggregateError
-    ? error.errors.length > 0 && error.errors.every(isRefused)
-    : isRefused(error);
-
-const isRefused = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
+/** A host name can have several addresses, each with its own error. */
+const errorsIn = (error: Error): readonly NodeJS.ErrnoException[] =>
+  error instanceof AggregateError ? (error.errors as Error[]) : [error];

@@ -3,6 +3,8 @@
 //
 // An established connection that breaks is replaced at once. If the peer's process has ended, its host refuses the new connection, which is
 // how this node learns that. A process that is just ending may still accept it for a moment, so the next attempts follow soon.
+//
+// A slow attempt may be lost, or may just need its time. So the oldest one continues while new ones start, and the first to open is used.
 
 import type { Clock, NodeId, Timer } from '@tidemark/core';
 import type { PeerEndpoint } from '@tidemark/raft';
@@ -20,7 +22,7 @@ const FIRST_RETRY_AFTER_MS = 5;
 /** Maximum number of queued messages. The limit in bytes alone would allow any number of empty messages. */
 const MAX_QUEUED_MESSAGES = 65_536;
 
-export interface PeerLinkOptions extends Omit<OutgoingConnectionOptions, 'onOpen' | 'onEnd'> {
+export interface PeerLinkOptions extends Omit<OutgoingConnectionOptions, 'onOpen' | 'onSlow' | 'onEnd'> {
   readonly clock: Clock;
   readonly to: NodeId;
   /** Maximum size of the queued messages, in bytes. */
@@ -36,6 +38,8 @@ export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #queue = new FrameQueue();
   #connection: OutgoingConnection | undefined;
+  /** An earlier attempt that continues beside `#connection`. */
+  #slowAttempt: OutgoingConnection | undefined;
   #isOpen = false;
   #isClosed = false;
   /** Whether the messages of this turn of the event loop are still being collected. */
@@ -94,6 +98,7 @@ export class PeerLink {
     this.#isClosed = true;
     this.#retry?.cancel();
     this.#connection?.close();
+    this.#slowAttempt?.close();
     this.#reset();
   }
 
@@ -116,16 +121,34 @@ export class PeerLink {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#attemptedAtMs < this.#retryAfterMs) return false;
     this.#attemptedAtMs = nowMs;
-    this.#connection = new OutgoingConnection({
+    const connection: OutgoingConnection = new OutgoingConnection({
       ...this.#options,
-      onOpen: () => {
-        this.#isOpen = true;
-        this.#retryAfterMs = RETRY_AFTER_MS;
-        this.flush();
+      onOpen: () => this.#opened(connection),
+      onSlow: () => {
+        if (this.#slowAttempt === undefined) this.#slowAttempt = connection;
+        else connection.close();
+        this.#ended('failed');
       },
-      onEnd: (end) => this.#ended(end),
+      onEnd: (end) => {
+        if (connection === this.#connection) this.#ended(end);
+        else {
+          this.#slowAttempt = undefined;
+          if (end === 'refused') this.#options.onRefused();
+        }
+      },
     });
+    this.#connection = connection;
     return true;
+  }
+
+  #opened(connection: OutgoingConnection): void {
+    const other = connection === this.#connection ? this.#slowAttempt : this.#connection;
+    other?.close();
+    this.#connection = connection;
+    this.#slowAttempt = undefined;
+    this.#isOpen = true;
+    this.#retryAfterMs = RETRY_AFTER_MS;
+    this.flush();
   }
 
   #ended(end: ConnectionEnd): void {

@@ -38,7 +38,8 @@ export interface PeerNetworkOptions {
 
 export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirectory): TcpNetwork {
   const { config, clock, log, listeners, metrics, calls } = options;
-  const failures = new RefusalLog(clock, log, 'a connection to another node failed');
+  // One for each address, so that a node that is down does not hide the problems of others.
+  const failures = new Map<string, RefusalLog>();
   const refusals = new RefusalLog(clock, log, 'a connection to PEER was rejected', () =>
     metrics.refusedCall('not-a-node'),
   );
@@ -51,7 +52,11 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
     received: listeners.received.PEER,
     secure: securing(options),
     onCalls: (socket) => calls.accept(socket),
-    onMismatch: (address, cause) => failures.tell({ address, cause }),
+    onProblem: (address, cause) => {
+      const own = failures.get(address) ?? new RefusalLog(clock, log, 'a connection to another node failed');
+      failures.set(address, own);
+      own.tell({ address, cause });
+    },
     onRejected: (remoteAddress, reason) => refusals.tell({ remoteAddress, reason }),
   });
   const isNode = certificateCheck(config);

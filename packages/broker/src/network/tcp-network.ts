@@ -4,13 +4,14 @@
 // Messages are lost when a connection breaks, and are never resent. The protocols above tolerate this. Each queue has its own limit in
 // bytes, so that a stuck peer or lane does not delay others. All messages to a peer from one turn of the event loop are written together.
 //
-// A silent peer (stopped process, lost host, half-open connection) is detected within 4 s, or within 1 s while connecting. The node then
-// retries at least once a second while it has messages to send. A peer whose host refuses connections is reported immediately.
+// A silent peer (stopped process, lost host, half-open connection) is detected within 4 s. The node then starts an attempt at least
+// once a second while it has messages to send. A peer whose host refuses connections is reported immediately.
 
 import type { Socket } from 'node:net';
 import type { Clock, Lane, Network, NetworkMessage, NodeId } from '@tidemark/core';
 import type { PeerEndpoint } from '@tidemark/raft';
 import type { ReceiveMemory } from '@tidemark/rpc';
+import { HostLookup, type ResolveHost } from './host-lookup.ts';
 import { IncomingConnection } from './incoming-connection.ts';
 import { PeerLink } from './peer-link.ts';
 
@@ -29,8 +30,10 @@ export interface TcpNetworkOptions {
   readonly silenceMs?: number;
   /** Performs the TLS handshake on a connection to a peer. `host` is the peer's name or address. Default: plaintext. */
   readonly secure?: ((socket: Socket, host: string) => Promise<Socket>) | undefined;
-  /** Reports that the address of a peer belongs to another node or program, or that TLS failed. */
-  readonly onMismatch?: (address: string, cause: string) => void;
+  /** Default: the system's resolver. */
+  readonly resolveHost?: ResolveHost;
+  /** Reports why a connection to a peer is slow or has failed, unless its process has just ended or does not run. */
+  readonly onProblem?: (address: string, cause: string) => void;
   /** Reports that a connection to this node was closed because of what the other side sent. */
   readonly onRejected?: (remoteAddress: string, reason: string) => void;
   /** Takes over connections on which other nodes make gRPC calls. By default, they are rejected. */
@@ -52,6 +55,7 @@ export class TcpNetwork implements Network {
   readonly self: NodeId;
   readonly #options: TcpNetworkOptions;
   readonly #silenceMs: number;
+  readonly #hosts: HostLookup;
   readonly #links: Readonly<Record<Lane, Map<NodeId, PeerLink>>> = { control: new Map(), bulk: new Map() };
   readonly #incoming = new Set<IncomingConnection>();
   /** Links with messages from this turn of the event loop. */
@@ -64,6 +68,7 @@ export class TcpNetwork implements Network {
     this.self = options.self;
     this.#options = options;
     this.#silenceMs = options.silenceMs ?? DEFAULT_SILENCE_MS;
+    this.#hosts = new HostLookup(options.clock, options.resolveHost);
   }
 
   send(to: NodeId, payload: Uint8Array, lane: Lane = 'control'): boolean {
@@ -124,9 +129,10 @@ export class TcpNetwork implements Network {
     if (endpoint === undefined) return undefined;
     if (known?.endpoint.host === endpoint.host && known.endpoint.port === endpoint.port) return known;
     known?.close();
-    const { self, clock, maxQueuedBytes, secure, onMismatch = () => undefined } = this.#options;
+    const { self, clock, maxQueuedBytes, secure, onProblem = () => undefined } = this.#options;
     const link = new PeerLink({
-      ...{ self, to, endpoint, clock, maxQueuedBytes, secure, onMismatch, silenceMs: this.#silenceMs },
+      ...{ self, to, endpoint, clock, maxQueuedBytes, secure, onProblem, silenceMs: this.#silenceMs },
+      hosts: this.#hosts,
       schedule: this.#schedule,
       onRefused: () => this.#refusalListener?.(to),
     });

@@ -155,8 +155,10 @@ export function runs<Options extends object>(
 ): Command {
   return command.action(async () => {
     const options = allOptions(command) as Options & SharedOptions;
-    const context = makeContext(host, options);
+    const usesCluster = command.options.some(({ long }) => long === '--brokers');
     const run = await load();
+    const given = makeContext(host, options);
+    const context = usesCluster ? await (await import('../slow-dns.ts')).withDnsAllowance(given) : given;
     host.setExitCode((await run(context, command.args, options)) ?? 0);
   });
 }

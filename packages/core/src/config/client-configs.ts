@@ -47,7 +47,7 @@ const clientSpecs = {
     scope,
     min: 1,
     unit: 'ms',
-    doc: 'How long to wait for a connection to be established before trying again.',
+    doc: 'How long to wait for a connection to be established before trying again. The time for the DNS lookup is added.',
   }),
   'metadata.max.age.ms': long(300_000, {
     scope,

@@ -3,7 +3,8 @@
 import { Socket, connect } from 'node:net';
 import { TLSSocket, connect as connectTls } from 'node:tls';
 import { credentials as grpcCredentials, experimental, type ChannelCredentials } from '@grpc/grpc-js';
-import type { Clock } from '@tidemark/core';
+import type { Clock, Timer } from '@tidemark/core';
+import { hostNameOf } from './host-name.ts';
 import { nodeClock } from './node-clock.ts';
 
 export type AddressState =
@@ -29,7 +30,7 @@ export interface ProbeOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** Timeout for the TCP connection, in ms. Allows for one lost SYN. */
+/** Timeout for the TCP connection after the DNS lookup, in ms. Allows for one lost SYN. */
 const CONNECT_MS = 2_000;
 /** Timeout for the TLS handshake and for the first bytes, in ms. */
 const ANSWER_MS = 1_500;
@@ -61,7 +62,7 @@ const CONNECT_ERRORS: Readonly<Record<string, string>> = {
 
 type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'other' | `HTTP/${string}`;
 
-/** `address` is `host:port`. Takes up to 7 s, but less than 2 s if a server is listening there. Never rejects. */
+/** `address` is `host:port`. Besides DNS lookups it takes up to 7 s, but less than 2 s if a server is listening there. Never rejects. */
 export function probeAddress(address: string, options: ProbeOptions = {}): Promise<AddressFinding> {
   const { credentials = grpcCredentials.createInsecure(), clock = nodeClock } = options;
   return new Probe(address, clock).find(credentials);
@@ -151,18 +152,23 @@ class Probe {
     const { host = '', port = 0 } = experimental.splitHostPort(this.#address) ?? {};
     return new Promise((resolve) => {
       const socket = connect({ host, port });
+      let timer: Timer | undefined;
       const failed = (cause: string): void => {
-        timer.cancel();
+        timer?.cancel();
         socket.destroy();
         resolve({ state: 'unreachable', cause });
       };
-      const timer = this.#clock.setTimer(CONNECT_MS, () => failed(`no connection within ${CONNECT_MS} ms`));
+      const startTimer = (): void => {
+        timer = this.#clock.setTimer(CONNECT_MS, () => failed(`no connection within ${CONNECT_MS} ms`));
+      };
+      if (hostNameOf(this.#address) === undefined) startTimer();
+      else socket.once('lookup', startTimer);
       // This listener is never removed, because an 'error' event without a listener would end the process.
       socket.on('error', ({ code = '', message }: NodeJS.ErrnoException) =>
         failed(CONNECT_ERRORS[code] ?? (message || code)),
       );
       socket.once('connect', () => {
-        timer.cancel();
+        timer?.cancel();
         resolve(socket);
       });
     });

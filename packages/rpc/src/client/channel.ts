@@ -2,6 +2,7 @@
 // has a deadline. Stuck connection attempts are abandoned and replaced: if a peer accepts TCP but never sends SETTINGS, grpc-js stays in
 // CONNECTING forever (grpc-node#2785; keepalive does not help). If the peer refused a connection before that, it stays in
 // TRANSIENT_FAILURE.
+import { lookup } from 'node:dns/promises';
 import { Client, Metadata, connectivityState, credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials, ClientDuplexStream, ClientUnaryCall, Interceptor } from '@grpc/grpc-js';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
@@ -9,6 +10,7 @@ import type { Clock, Timer } from '@tidemark/core';
 import { probeAddress, type AddressFinding } from './address-probe.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
+import { hostNameOf } from './host-name.ts';
 import { nodeClock } from './node-clock.ts';
 import { errorFromStatus } from './status-error.ts';
 
@@ -17,7 +19,7 @@ export interface ChannelOptions {
   readonly clock?: Clock;
   /** Default deadline for unary calls, in ms. Default: 30,000. */
   readonly requestTimeoutMs?: number;
-  /** Timeout of a connection attempt, after which a new one is made, in ms. Default: 10,000. */
+  /** Timeout of a connection attempt, after which a new one is made, in ms. The DNS lookup does not count. Default: 10,000. */
   readonly connectTimeoutMs?: number;
   /** Maximum delay between two connection attempts, in ms. Default: 1,000. The first delay is 50 ms. */
   readonly maxReconnectBackoffMs?: number;
@@ -84,6 +86,8 @@ export class Channel {
   readonly #clock: Clock;
   /** Pending unary calls and open streams. */
   readonly #calls = new Set<{ cancel(): void }>();
+  /** Calls that were cancelled with the connection attempt that they waited for. */
+  readonly #abandoned = new WeakSet<object>();
   readonly #identity: ChannelIdentity;
   #client: Client;
   #watchdog: Timer | undefined;
@@ -136,6 +140,7 @@ export class Channel {
         if (error === null) resolve(answer as Response);
         else if (signal?.aborted === true) reject(abortReason(signal));
         else if (timedOut) reject(this.#timeoutError(method.path, timeoutMs));
+        else if (this.#abandoned.has(call)) reject(this.#connectError(error));
         else reject(errorFromStatus(error, this.address));
       };
       const onAbort = (): void => call.cancel();
@@ -217,18 +222,40 @@ export class Channel {
   /** Started by a call without a connection. Checks the connection attempt once, after the timeout. */
   #watch(): void {
     if (this.#watchdog !== undefined || this.#state() === connectivityState.READY) return;
-    this.#watchdog = this.#clock.setTimer(this.#options.connectTimeoutMs ?? 10_000, () => {
-      this.#watchdog = undefined;
-      const state = this.#state();
-      const isFailing = state === connectivityState.TRANSIENT_FAILURE;
-      if (this.#closed || (state !== connectivityState.CONNECTING && !isFailing)) return;
-      this.#recreated += 1;
-      // Calls waiting for the attempt are cancelled with it. In a failing channel no calls are waiting, but some may still run on an older
-      // connection whose server accepts no new calls. These continue.
-      if (isFailing) this.#client.close();
-      else this.#drop();
-      this.#client = this.#connect();
+    this.#watchdog = this.#clock.setTimer(this.#connectTimeoutMs, () => {
+      const host = hostNameOf(this.address);
+      // grpc-js does not tell whether the attempt still waits for DNS. So it gets as much more time as a lookup takes.
+      if (host === undefined || !this.#isConnecting()) this.#replaceAttempt();
+      else void Promise.allSettled([lookup(host)]).then(() => this.#replaceAttempt());
     });
+  }
+
+  #replaceAttempt(): void {
+    this.#watchdog = undefined;
+    const isFailing = this.#state() === connectivityState.TRANSIENT_FAILURE;
+    if (this.#closed || (!this.#isConnecting() && !isFailing)) return;
+    this.#recreated += 1;
+    // Calls waiting for the attempt are cancelled with it. In a failing channel no calls are waiting, but some may still run on an older
+    // connection whose server accepts no new calls. These continue.
+    if (isFailing) this.#client.close();
+    else {
+      for (const call of this.#calls) this.#abandoned.add(call);
+      this.#drop();
+    }
+    this.#client = this.#connect();
+  }
+
+  get #connectTimeoutMs(): number {
+    return this.#options.connectTimeoutMs ?? 10_000;
+  }
+
+  #isConnecting(): boolean {
+    return this.#state() === connectivityState.CONNECTING;
+  }
+
+  #connectError(cause: unknown): TidemarkError {
+    const text = `${this.address}: no connection within ${this.#connectTimeoutMs} ms (socket.connection.setup.timeout.ms)`;
+    return new TidemarkError('NETWORK_EXCEPTION', text, { cause });
   }
 
   #state(): connectivityState {
@@ -240,9 +267,12 @@ export class Channel {
   }
 
   #timeoutError(path: string, timeoutMs: number): TidemarkError {
+    const steps =
+      hostNameOf(this.address) === undefined ? 'the handshake' : 'the DNS lookup or the handshake';
+    const why = this.#isConnecting() ? `; there is no connection yet, because ${steps} is not complete` : '';
     return new TidemarkError(
       'REQUEST_TIMED_OUT',
-      `${this.address}: no response to ${path} within ${timeoutMs} ms`,
+      `${this.address}: no response to ${path} within ${timeoutMs} ms${why}`,
     );
   }
 }

@@ -10,8 +10,8 @@ import { healthWithDrained, watchHealth } from './health-watch.ts';
 /** Default timeout for status commands, in ms. Long enough for an election, which takes 1 to 2 s. `--timeout` overrides it. */
 const LOOK_MS = 5_000;
 
-export function lookTimeoutMs({ patient, timeoutMs }: ClusterSettings): number {
-  return patient ? timeoutMs : LOOK_MS;
+export function lookTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: ClusterSettings): number {
+  return patient ? timeoutMs : LOOK_MS + dnsAllowanceMs;
 }
 
 export async function clusterInfo(context: CommandContext): Promise<undefined> {

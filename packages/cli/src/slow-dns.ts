@@ -1,0 +1,26 @@
+// Extends the default timeouts of a command if DNS is slow. They are short, so that a frozen broker is noticed soon, and would otherwise
+// expire before the first connection. `--timeout` is never extended.
+import { lookup } from 'node:dns/promises';
+import type { CommandContext } from './command-context.ts';
+
+/** Faster lookups fit into every default timeout, in ms. */
+const SLOW_LOOKUP_MS = 200;
+/** A request may need lookups for the first broker, for probes of all addresses, and for the controller. Node runs two at a time. */
+const LOOKUPS_IN_SEQUENCE = 5;
+
+export async function withDnsAllowance(context: CommandContext): Promise<CommandContext> {
+  const { cluster } = context;
+  if (cluster.patient) return context;
+  const host = cluster.brokers[0]!.replace(/^\[|\]?:\d+$/g, '');
+  const startedMs = performance.now();
+  // An IP address takes no time. If the lookup fails, the client reports that.
+  await Promise.allSettled([lookup(host)]);
+  const tookMs = Math.round(performance.now() - startedMs);
+  if (tookMs < SLOW_LOOKUP_MS) return context;
+  context.io.stderr.write(`DNS is slow: the lookup of ${host} took ${tookMs} ms\n`);
+  const dnsAllowanceMs = tookMs * LOOKUPS_IN_SEQUENCE;
+  return {
+    ...context,
+    cluster: { ...cluster, dnsAllowanceMs, timeoutMs: cluster.timeoutMs + dnsAllowanceMs },
+  };
+}
