@@ -1,7 +1,7 @@
 // Size limits for messages between nodes. The send queue and the receiving listener must accept every message that a leader can create,
 // regardless of the limits for clients. A rejected message would be recreated and rejected forever, and the follower would never catch up.
 
-import type { BrokerConfig } from '@tidemark/core';
+import { brokerConfigs, type BrokerConfig } from '@tidemark/core';
 
 const MIB = 1024 * 1024;
 /** Default limit for the queue to one node, in bytes. Larger messages raise it. */
@@ -14,10 +14,15 @@ const FRAME_BYTES = MIB;
  * which can be as large as the largest produce request.
  */
 export function largestPeerMessageBytes(config: BrokerConfig): number {
-  const largestReadBytes = Math.max(
-    config.get('replica.fetch.max.bytes'),
-    config.get('socket.request.max.bytes'),
-  );
+  const name = 'socket.request.max.bytes';
+  // A default that follows this node's memory says nothing about the batches that other nodes have accepted.
+  const isDefault = config.source(name).kind === 'default';
+  return peerMessageBytes(config, isDefault ? Number(brokerConfigs.specs[name].default) : config.get(name));
+}
+
+/** Maximum size of a message with batches of up to `batchBytes`, in bytes. */
+export function peerMessageBytes(config: BrokerConfig, batchBytes: number): number {
+  const largestReadBytes = Math.max(config.get('replica.fetch.max.bytes'), batchBytes);
   return config.get('replica.fetch.response.max.bytes') + largestReadBytes + FRAME_BYTES;
 }
 

@@ -1,13 +1,13 @@
 // Checks at startup whether the configured buffer limits fit into the available memory, and logs a warning if not. Otherwise the kernel
 // could kill a container under load without any message in the log.
 
-import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { BrokerConfig } from '@tidemark/core';
-import { defaultCoordinatorLimits, defaultPeerRequestLimits, INDEX_CACHE_BYTES } from '@tidemark/runtime';
+import { defaultCoordinatorLimits, defaultPeerRequestLimits } from '@tidemark/runtime';
 import type { Logger } from 'pino';
 import { MAX_PAGES } from '../listeners/http-listener.ts';
-import { largestPeerMessageBytes } from '../network/peer-limits.ts';
+import { peerMessageBytes } from '../network/peer-limits.ts';
+import { memoryLimitBytes } from './memory-limit.ts';
 import { maxHeldBytes } from '@tidemark/api';
 
 const MIB = 1024 * 1024;
@@ -27,11 +27,15 @@ export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<R
   return {
     'the heap (--max-old-space-size)': heapBytes,
     'log.tail.bytes': config.get('log.tail.bytes'),
-    'indexes of segments': INDEX_CACHE_BYTES,
+    'log.index.cache.bytes': config.get('log.index.cache.bytes'),
+    'log.search.cache.bytes': config.get('log.search.cache.bytes'),
     // Requests being received, waiting, and being written.
     '3 x queued.max.request.bytes': 3 * requests,
     'requests held back by quotas': maxHeldBytes(config),
-    'messages arriving from nodes': Math.max(requests, largestPeerMessageBytes(config)),
+    'messages arriving from nodes': Math.max(
+      requests,
+      peerMessageBytes(config, config.get('socket.request.max.bytes')),
+    ),
     // Responses as read from the log and as sent.
     '2 x queued.max.response.bytes': 2 * config.get('queued.max.response.bytes'),
     'record.streams.max.bytes': config.get('record.streams.max.bytes'),
@@ -54,17 +58,10 @@ export function memoryNeededBytes(config: BrokerConfig, heapBytes: number): numb
   return Object.values(memoryParts(config, heapBytes)).reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/** Memory available to the process, in bytes: the limit of its control group if there is one, or the machine's memory. */
-export function memoryBytes(): number {
-  const machine = totalmem();
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, machine) : machine;
-}
-
 export function warnOfMemory(
   config: BrokerConfig,
   log: Logger,
-  haveBytes = memoryBytes(),
+  haveBytes = memoryLimitBytes(),
   heapBytes = getHeapStatistics().heap_size_limit,
 ): void {
   const needBytes = memoryNeededBytes(config, heapBytes);

@@ -4,7 +4,7 @@
 // Exit codes: 0 after SIGTERM or SIGINT, even during startup; 1 if the node refuses to start or its disk has failed; 70 (EX_SOFTWARE) for a
 // bug. If the disk hangs, the process ends with SIGKILL instead; see `process-exit.ts`.
 
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import {
   brokerConfigs,
   describeProblems,
@@ -16,6 +16,8 @@ import {
 } from '@tidemark/core';
 import { createLogger } from './logger.ts';
 import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
+import { withMemoryDefaults } from './memory-defaults.ts';
+import { memoryLimitBytes } from './memory-limit.ts';
 import { ProcessExit } from './process-exit.ts';
 import { StartupError } from '@tidemark/runtime';
 
@@ -28,13 +30,15 @@ const EXIT_REFUSED = 1;
 const EXIT_BUG = 70;
 /** After this time, functions that are called are worth optimizing. Before, compiling them only delays the start. */
 const STARTED_MS = 10_000;
+const MAX_HEAP_SHARE = 0.6;
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 
 /** Runs until a signal arrives and returns the exit code. Exits the process directly after a fatal failure. Never throws. */
 export async function runServer(options: ServerOptions): Promise<number> {
   const resolved = resolveConfig(brokerConfigs, options);
   if (!resolved.ok) return refuse(describeProblems(resolved.problems));
-  const { config } = resolved;
+  const config = withMemoryDefaults(resolved.config);
+  collectSoonerIfSmall();
   const log = createLogger(config.get('logging.level'), { node: config.get('node.id') });
   log.info({ settings: settingsGiven(config) }, 'configuration');
   for (const { name, source, reason } of resolved.ignored) {
@@ -55,7 +59,13 @@ export async function runServer(options: ServerOptions): Promise<number> {
   };
   try {
     const { onListening = () => undefined } = options;
-    const starting = startBroker({ config, log, onListening, onFailure, onDisk: (disk) => (exit.disk = disk) });
+    const starting = startBroker({
+      config,
+      log,
+      onListening,
+      onFailure,
+      onDisk: (disk) => (exit.disk = disk),
+    });
     const first = await Promise.race([starting, stopped]);
     if (first === 'signal') {
       // The node may be waiting for other nodes indefinitely. It has not served any requests, and its files are in the same state as after
@@ -106,9 +116,18 @@ function optimizeSooner(): void {
   if (Number(process.versions.node.split('.')[0]) < 22) setFlagsFromString('--interrupt-budget=10000');
 }
 
+/**
+ * Node gives the heap half of the memory, but at least 256 MiB, and does not see the limits of higher control groups. The heap limit cannot be
+ * changed in a running process. If it is too high, the heap must stay close to its live size instead.
+ */
+function collectSoonerIfSmall(): void {
+  if (getHeapStatistics().heap_size_limit > memoryLimitBytes() * MAX_HEAP_SHARE)
+    setFlagsFromString('--heap-growing-percent=50');
+}
+
 /** Returns all settings that differ from the defaults, with their sources. Sensitive values are hidden. */
 function settingsGiven(config: BrokerConfig): Readonly<Record<string, string>> {
-  const given = config.entries().filter(({ source }) => source.kind !== 'default');
+  const given = config.entries().filter(({ source }) => source.where !== 'default');
   return Object.fromEntries(given.map(({ name, value, source }) => [name, `${value} (${source.where})`]));
 }
 

@@ -158,7 +158,7 @@ const logSpecs = {
     min: 64 * 1024,
     max: 4095 * MIB,
     unit: 'bytes',
-    doc: 'Memory for the keys of one cleaning run. Each key uses its own size plus 28 bytes. Records that do not fit are cleaned in the next run.',
+    doc: 'Memory for the keys of one cleaning run. Each key uses its own size plus 28 bytes. Records that do not fit are cleaned in the next run. The default is lower if the node has little memory.',
   }),
   'log.cleaner.io.max.bytes.per.second': double(NO_LIMIT, {
     min: 1,
@@ -248,7 +248,7 @@ const logSpecs = {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum size of a record batch after decompression. Larger batches are rejected.',
+    doc: 'The maximum size of a record batch after decompression. Larger batches are rejected. The default is lower if the node has little memory.',
   }),
   'compression.type': oneOf(['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'], 'producer', {
     topicOverride: 'compression.type',
@@ -275,7 +275,19 @@ const logSpecs = {
   'log.tail.bytes': long(64 * MIB, {
     unit: 'bytes',
     own: true,
-    doc: 'Memory for the newest batches of all partitions. Consumers and followers that are close to the end of the log read from this memory instead of the disk.',
+    doc: 'Memory for the newest batches of all partitions. Consumers and followers that are close to the end of the log read from this memory instead of the disk. The default is lower if the node has little memory.',
+  }),
+  'log.index.cache.bytes': long(32 * MIB, {
+    min: MIB,
+    unit: 'bytes',
+    own: true,
+    doc: 'Memory for the offset and time indexes of older segments. The default is lower if the node has little memory.',
+  }),
+  'log.search.cache.bytes': long(64 * MIB, {
+    min: MIB,
+    unit: 'bytes',
+    own: true,
+    doc: 'Memory for the indexes that searches by key or header use. The default is lower if the node has little memory.',
   }),
   'producer.id.expiration.ms': int(DAY_MS, {
     min: 1,
@@ -305,7 +317,7 @@ const replicationSpecs = {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum size of batches from one leader broker that are in transit or waiting to be written by this follower. When it is reached, the leader pauses.',
+    doc: 'The maximum size of batches from one leader broker that are in transit or waiting to be written by this follower. When it is reached, the leader pauses. The default is lower if the node has little memory.',
   }),
   'replica.fetch.wait.max.ms': int(500, {
     min: 10,
@@ -345,30 +357,30 @@ const networkSpecs = {
   'socket.request.max.bytes': int(100 * MIB, {
     min: 1024,
     unit: 'bytes',
-    doc: 'The maximum size of a request. Larger requests are rejected before they are read.',
+    doc: 'The maximum size of a request. Larger requests are rejected before they are read. The default is lower if the node has little memory.',
   }),
   'queued.max.request.bytes': long(128 * MIB, {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum total size of produce requests in progress, for all connections. Further requests wait, up to the same total size, and are then rejected. Requests that are still being received have a separate limit of the same size. When that is exceeded, the call that uses the most memory ends with RESOURCE_EXHAUSTED.',
+    doc: 'The maximum total size of produce requests in progress, for all connections. Further requests wait, up to the same total size, and are then rejected. Requests that are still being received have a separate limit of the same size. When that is exceeded, the call that uses the most memory ends with RESOURCE_EXHAUSTED. The default is lower if the node has little memory.',
   }),
   'queued.max.response.bytes': long(128 * MIB, {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait.',
+    doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait. The default is lower if the node has little memory.',
   }),
   'record.streams.max.bytes': long(128 * MIB, {
     min: 0,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for streams of RecordService, which clients in any language use (docs/clients.md). Each stream reserves 512 KiB. When it is reached, new streams end with THROTTLING_QUOTA_EXCEEDED, and clients should try another broker.',
+    doc: 'The memory for streams of RecordService, which clients in any language use (docs/clients.md). Each stream reserves 512 KiB. When it is reached, new streams end with THROTTLING_QUOTA_EXCEEDED, and clients should try another broker. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,
     unit: 'bytes',
-    doc: 'The maximum size of a fetch response, even if the client asks for more. The first batch is always returned, so that the consumer can make progress.',
+    doc: 'The maximum size of a fetch response, even if the client asks for more. The first batch is always returned, so that the consumer can make progress. The default is lower if the node has little memory.',
   }),
   'max.incremental.fetch.session.cache.slots': int(1000, {
     doc: 'The maximum number of fetch sessions of Kafka clients. With a session, consumers do not repeat all their partitions in every request. Others name them each time. 0 disables fetch sessions.',

@@ -73,8 +73,6 @@ export interface NodeSettings {
 }
 
 const MIB = 1024 * 1024;
-/** Maximum size of the cache for segments' offset and time indexes, in bytes. */
-export const INDEX_CACHE_BYTES = 32 * MIB;
 /** Number of leader heartbeats in one election timeout. */
 const HEARTBEATS = 5;
 
@@ -94,7 +92,8 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
     config,
     folder: {
       tailBytes: config.get('log.tail.bytes'),
-      indexCacheBytes: INDEX_CACHE_BYTES,
+      indexCacheBytes: config.get('log.index.cache.bytes'),
+      searchIndexCacheBytes: config.get('log.search.cache.bytes'),
       cleaner: {
         dedupeBufferBytes: config.get('log.cleaner.dedupe.buffer.size'),
         ioBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),

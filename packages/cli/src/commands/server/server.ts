@@ -1,5 +1,5 @@
 // Implements `tidemark server`. Collects the configuration inputs. The broker package handles signals, logging and exit codes.
-import { runServer as run } from '@tidemark/broker';
+import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { brokerConfigs, describeProblems, resolveConfig, type ConfigInputs } from '@tidemark/core';
@@ -73,7 +73,7 @@ const columns: readonly Column<EffectiveSetting>[] = [
 async function printEffective(context: CommandContext, inputs: ConfigInputs): Promise<undefined> {
   const resolved = resolveConfig(brokerConfigs, inputs);
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));
-  const settings = resolved.config
+  const settings = withMemoryDefaults(resolved.config)
     .entries()
     .map(({ name, value, source }) => ({ name, value, source: source.where }));
   await write(context.io.stdout, renderList(context.output ?? 'table', settings, columns));
