@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Admin, PartitionOutcome } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { eventually, type Cluster, type ClusterNode } from '../integration/cluster.ts';
+import { hangDisk, hangingCalls } from './hanging-disk.ts';
 import { fullIsr } from './in-sync.ts';
 import type { PeerLinks } from '@tidemark/processes';
 import type { SmallDisk } from './small-disk.ts';
@@ -21,6 +22,8 @@ export interface FaultContext {
   readonly longMs: number;
   /** A node with a small disk, or why no disk can be filled. */
   readonly disk: { readonly node: ClusterNode; readonly small: SmallDisk } | string;
+  /** Why no disk can hang. Undefined if they can. */
+  readonly cannotHang?: string | undefined;
 }
 
 export interface Fault {
@@ -276,6 +279,55 @@ const diskFull: Fault = {
   },
 };
 
+/** The default of `disk.hang.timeout.ms`, and time for the other nodes to take over. */
+const MIN_HANG_MS = 10_000;
+
+const hangingDisk: Fault = {
+  name: 'hang-disk',
+  promise: 'progress',
+  skipped: ({ cannotHang }) => cannotHang,
+  run: async (context, told) => {
+    const { draw, longMs } = context;
+    const isController = draw(2) === 0;
+    const node = await (isController ? controller : leaderOfSome)(context);
+    const calls = ([['syncs'], ['writes'], hangingCalls] as const)[draw(3)]!;
+    const release = hangDisk(node.server.directory, calls);
+    told(`${calls.join(', ')} of node ${node.id}${isController ? ', the active controller' : ''}`);
+    try {
+      await pause(Math.max(longMs, MIN_HANG_MS));
+    } finally {
+      release();
+    }
+  },
+};
+
+/** Kills a node and starts it with an empty disk. Ends when it votes and is in sync again, without any command of an operator. */
+const replaceDisk: Fault = {
+  name: 'replace-disk',
+  promise: 'progress',
+  run: async (context, told) => {
+    const { admin, cluster, topics, disk } = context;
+    const inSync = (): Promise<void> => fullIsr(admin, topics, cluster.nodes.length, 60_000);
+    // Otherwise the node could have the only copy of some records.
+    await inSync();
+    const node = await anyNode(context);
+    const votingDirectory = async (): Promise<string | undefined> =>
+      (await admin.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
+    const lost = await insist(votingDirectory);
+    told(`node ${node.id}`);
+    await killed(context, node, async () => {
+      if (typeof disk !== 'string' && disk.node === node) disk.small.empty();
+      else await node.wipe();
+      await pause(context.shortMs);
+    });
+    await eventually(`node ${node.id} a voter with its new disk`, 60_000, async () => {
+      const directoryId = await votingDirectory();
+      return directoryId === lost ? undefined : directoryId;
+    });
+    await inSync();
+  },
+};
+
 export const faults: readonly Fault[] = [
   kill('kill-leader', leaderOfSome),
   freeze('pause-long', 'progress', ({ longMs }) => longMs, leaderOfSome),
@@ -295,4 +347,6 @@ export const faults: readonly Fault[] = [
   membership,
   network('slow-links', anyNode, (links, id) => links.set(id, 'both', 'open', 150)),
   kill('kill-random', anyNode),
+  hangingDisk,
+  replaceDisk,
 ];

@@ -13,6 +13,7 @@ import { AckWatch } from './ack-watch.ts';
 import { ChaosClients, readAll, type Workload } from './clients.ts';
 import { faults, type Fault, type FaultContext } from './faults.ts';
 import { FaultLog, type Strike } from './fault-log.ts';
+import { hangingDiskEnvironment } from './hanging-disk.ts';
 import { committedToTheEnd, fullIsr, notInSync } from './in-sync.ts';
 import { PeerLinks } from '@tidemark/processes';
 import type { Profile } from './profile.ts';
@@ -78,6 +79,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const history = new RecordedHistory(join(folder, 'history.jsonl'), checker);
   const links = new PeerLinks();
   const small = smallDisk(options);
+  const hanging =
+    options.only?.includes('hang-disk') === false ? 'not chosen' : hangingDiskEnvironment(folder);
   let cluster: Cluster | undefined;
   let clients: ChaosClients | undefined;
   const dataOf = (node: ClusterNode): string =>
@@ -88,6 +91,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     cluster = await Cluster.start({
       nodes: NODES.map((id) => ({ id, ...(id === DISK_NODE ? onSmall : {}) })),
       settings: options.profile.settings,
+      environment: typeof hanging === 'string' ? undefined : hanging,
       votersSeenBy: (id, ports) => links.votersSeenBy(id, ports),
     });
     const admin = cluster.admin();
@@ -118,6 +122,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       shortMs: options.shortMs ?? 4_000 + draw(4_000),
       longMs: options.profile.sessionMs + 1_500 + draw(1_000),
       disk,
+      cannotHang: typeof hanging === 'string' ? hanging : undefined,
     });
     const skipped = chosen.flatMap((fault) => {
       const why = fault.skipped?.(context());

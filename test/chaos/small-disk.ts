@@ -1,7 +1,7 @@
 // A small tmpfs as a disk that a test can fill. It is only mounted in a separate mount namespace (`unshare -rm`), so that it disappears
 // with the processes.
 import { spawnSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 const SIZE_MIB = 512;
@@ -34,6 +34,11 @@ export class SmallDisk {
 
   free(): void {
     rmSync(this.#filler, { force: true });
+  }
+
+  /** Removes all files, like a replacement of the disk. */
+  empty(): void {
+    for (const name of readdirSync(this.path)) rmSync(join(this.path, name), { recursive: true });
   }
 
   get #filler(): string {

@@ -34,6 +34,8 @@ export interface ClusterOptions {
   readonly settings?: Readonly<Record<string, string>>;
   /** Node.js options, such as `--cpu-prof`. */
   readonly nodeOptions?: readonly string[];
+  /** Additional environment variables of all nodes. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
   /**
    * Returns `controller.quorum.voters` for a node, given the peer ports of all nodes. Tests use it to put their own links between nodes.
    */
@@ -293,6 +295,7 @@ export class Cluster {
         ...settings,
       },
       nodeOptions: shared.nodeOptions ?? [],
+      environment: shared.environment,
     });
     return new ClusterNode(id, roles, ports, server, channelOf(shared));
   }

@@ -20,12 +20,18 @@ export interface ServerOptions {
   readonly settings?: Readonly<Record<string, string>>;
   /** Node.js options, such as `--cpu-prof`. */
   readonly nodeOptions?: readonly string[];
+  /** Additional environment variables. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A `tidemark server` process of this build. */
 export class ServerProcess extends Server {
-  constructor(directory: string, { settings = {}, nodeOptions = [] }: ServerOptions) {
-    super(directory, { command: [...nodeOptions, CLI], settings });
+  constructor(directory: string, { settings = {}, nodeOptions = [], environment }: ServerOptions) {
+    super(directory, {
+      command: [...nodeOptions, CLI],
+      settings,
+      environment: { ...cleanEnvironment(), ...environment },
+    });
   }
 
   /** Runs `tidemark ARGS --brokers ...`. */
