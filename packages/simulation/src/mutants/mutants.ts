@@ -21,8 +21,8 @@ const raftMutants: readonly Mutant[] = [
   {
     name: 'votes are not fsynced',
     file: 'runtime/dist/quorum/metadata-store.js',
-    find: 'value: encoded(hardStateCodec, state) }], true);',
-    replace: 'value: encoded(hardStateCodec, state) }], false);',
+    find: 'await this.#write([{ key: HARD_STATE_KEY, value }], true);',
+    replace: 'await this.#write([{ key: HARD_STATE_KEY, value }], false);',
     expected: ['one-vote-per-term', 'election-safety'],
   },
   {
