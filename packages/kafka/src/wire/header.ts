@@ -5,6 +5,7 @@ import { Field, MessageSchema, int16, int32, string, struct } from './schema.ts'
 
 /** Has a 16-bit length in every version, so that a broker can read it without knowing the API. */
 const clientId = new Field<string>(
+  string.shape,
   (version, _, isNullable) => string.codecOf(version, false, isNullable),
   '',
 );

@@ -35,16 +35,44 @@ interface Rules {
 
 const always: Rules = { since: 0, until: Infinity, nullableSince: Infinity, tag: undefined };
 
+type Primitive =
+  | 'int8'
+  | 'int16'
+  | 'uint16'
+  | 'int32'
+  | 'uint32'
+  | 'int64'
+  | 'float64'
+  | 'boolean'
+  | 'uuid'
+  | 'string'
+  | 'bytes'
+  | 'records';
+
+/** The type of a field on the wire, for code that walks a schema. */
+export type Shape =
+  | { readonly type: Primitive }
+  | { readonly type: 'array'; readonly element: FieldDescription }
+  | { readonly type: 'struct'; readonly fields: Readonly<Record<string, FieldDescription>> };
+
+export interface FieldDescription {
+  readonly shape: Shape;
+  readonly absent: unknown;
+  readonly rules: Rules;
+}
+
 /** `Received` is the type after reading, `Sent` the one for writing. */
 export class Field<Received, Sent = Received> {
   /** Only for type inference. */
   declare readonly types: { readonly received: Received; readonly sent: Sent };
+  readonly shape: Shape;
   readonly codecOf: CodecOf<Received, Sent>;
   /** The value if the version or the message lacks the field. */
   readonly absent: Received;
   readonly rules: Rules;
 
-  constructor(codecOf: CodecOf<Received, Sent>, absent: Received, rules = always) {
+  constructor(shape: Shape, codecOf: CodecOf<Received, Sent>, absent: Received, rules = always) {
+    this.shape = shape;
     this.codecOf = codecOf;
     this.absent = absent;
     this.rules = rules;
@@ -52,7 +80,7 @@ export class Field<Received, Sent = Received> {
 
   #with(rules: Partial<Rules>): this {
     const Own = this.constructor as new (...args: readonly unknown[]) => this;
-    return new Own(this.codecOf, this.absent, { ...this.rules, ...rules });
+    return new Own(this.shape, this.codecOf, this.absent, { ...this.rules, ...rules });
   }
 
   /** The first version that has the field. */
@@ -67,18 +95,18 @@ export class Field<Received, Sent = Received> {
 
   /** Makes it the tagged field with this number. It may be omitted, and is written only if it differs from the default. */
   tagged(tag: number): OptionalField<Received, Sent> {
-    return new OptionalField(this.codecOf, this.absent, { ...this.rules, tag });
+    return new OptionalField(this.shape, this.codecOf, this.absent, { ...this.rules, tag });
   }
 
   /** The value may be null from this version on. In earlier versions, null is written as an empty string or array. */
   nullable(since = 0): Field<Received | null, Sent | null> {
     const rules = { ...this.rules, nullableSince: since };
-    return new Field<Received | null, Sent | null>(this.codecOf as never, this.absent, rules);
+    return new Field<Received | null, Sent | null>(this.shape, this.codecOf as never, this.absent, rules);
   }
 
   /** Sets the default. The field may then be omitted when a message is written. */
   or(value: Received): OptionalField<Received, Sent> {
-    return new OptionalField(this.codecOf, value, this.rules);
+    return new OptionalField(this.shape, this.codecOf, value, this.rules);
   }
 }
 
@@ -102,50 +130,59 @@ export type Sent<F extends AnyFields> = {
 } & { readonly [K in OptionalKeys<F>]?: SentOf<F[K]> | undefined };
 
 const fixed = <T>(
+  type: Primitive,
   read: (reader: WireReader) => T,
   write: (writer: WireWriter, value: T) => void,
   absent: T,
 ) => {
   const codec = { read, write };
-  return new Field<T>(() => codec, absent);
+  return new Field<T>({ type }, () => codec, absent);
 };
 
 export const int8 = fixed<number>(
+  'int8',
   (r) => r.int8(),
   (w, value) => w.int8(value),
   0,
 );
 export const int16 = fixed<number>(
+  'int16',
   (r) => r.int16(),
   (w, value) => w.int16(value),
   0,
 );
 export const uint16 = fixed<number>(
+  'uint16',
   (r) => r.uint16(),
   (w, value) => w.uint16(value),
   0,
 );
 export const int32 = fixed<number>(
+  'int32',
   (r) => r.int32(),
   (w, value) => w.int32(value),
   0,
 );
 export const uint32 = fixed<number>(
+  'uint32',
   (r) => r.uint32(),
   (w, value) => w.uint32(value),
   0,
 );
 export const int64 = fixed<number>(
+  'int64',
   (r) => r.int64(),
   (w, value) => w.int64(value),
   0,
 );
 export const float64 = fixed<number>(
+  'float64',
   (r) => r.float64(),
   (w, value) => w.float64(value),
   0,
 );
 export const boolean = fixed<boolean>(
+  'boolean',
   (r) => r.int8() !== 0,
   (w, value) => w.int8(value ? 1 : 0),
   false,
@@ -153,6 +190,7 @@ export const boolean = fixed<boolean>(
 
 /** Read and written as 22 characters of base64url, like Kafka's tools print them. The zero UUID, which means none, is an empty string. */
 export const uuid = fixed<string>(
+  'uuid',
   (r) => r.uuid(),
   (w, value) => w.uuid(value),
   '',
@@ -200,18 +238,23 @@ function cut(text: string): string {
   return text.slice(0, MAX_CODE_UNITS);
 }
 
-export const string = new Field<string>((version, isFlexible, isNullable) => {
-  return withLength<string, string>(
-    true,
-    (reader, length) => reader.string(length),
-    (writer, value, writeLength) => writer.string(isFlexible ? value : cut(value), writeLength),
-  )(version, isFlexible, isNullable);
-}, '');
+export const string = new Field<string>(
+  { type: 'string' },
+  (version, isFlexible, isNullable) => {
+    return withLength<string, string>(
+      true,
+      (reader, length) => reader.string(length),
+      (writer, value, writeLength) => writer.string(isFlexible ? value : cut(value), writeLength),
+    )(version, isFlexible, isNullable);
+  },
+  '',
+);
 
 const EMPTY = Buffer.alloc(0);
 
 /** A view of the received message. */
 export const bytes = new Field<Uint8Array>(
+  { type: 'bytes' },
   withLength(
     false,
     (reader, length) => reader.bytes(length),
@@ -225,6 +268,7 @@ export const bytes = new Field<Uint8Array>(
 
 /** Record batches. Read as a view of the received message, written without a copy, also from several parts. */
 export const records = new Field<Uint8Array, Uint8Array | readonly Uint8Array[]>(
+  { type: 'records' },
   withLength(
     false,
     (reader, length) => reader.bytes(length),
@@ -240,21 +284,25 @@ export const records = new Field<Uint8Array, Uint8Array | readonly Uint8Array[]>
 );
 
 export function array<R, S>(element: Field<R, S>): Field<readonly R[], readonly S[]> {
-  return new Field<readonly R[], readonly S[]>((version, isFlexible, isNullable) => {
-    const codec = element.codecOf(version, isFlexible, false);
-    return withLength<readonly R[], readonly S[]>(
-      false,
-      (reader, length) => {
-        const values: R[] = [];
-        for (let left = reader.count(length); left > 0; left--) values.push(codec.read(reader));
-        return values;
-      },
-      (writer, values, writeLength) => {
-        writeLength(writer, values.length);
-        for (const value of values) codec.write(writer, value);
-      },
-    )(version, isFlexible, isNullable);
-  }, []);
+  return new Field<readonly R[], readonly S[]>(
+    { type: 'array', element },
+    (version, isFlexible, isNullable) => {
+      const codec = element.codecOf(version, isFlexible, false);
+      return withLength<readonly R[], readonly S[]>(
+        false,
+        (reader, length) => {
+          const values: R[] = [];
+          for (let left = reader.count(length); left > 0; left--) values.push(codec.read(reader));
+          return values;
+        },
+        (writer, values, writeLength) => {
+          writeLength(writer, values.length);
+          for (const value of values) codec.write(writer, value);
+        },
+      )(version, isFlexible, isNullable);
+    },
+    [],
+  );
 }
 
 interface Compiled {
@@ -297,7 +345,7 @@ export function struct<F extends AnyFields>(fields: F): Field<Received<F>, Sent<
       },
     };
   };
-  return new Field(nullableStruct(codecOf), absent as Received<F>);
+  return new Field({ type: 'struct', fields }, nullableStruct(codecOf), absent as Received<F>);
 }
 
 /** A nullable struct starts with one byte: -1 for null, else 1. */
@@ -354,18 +402,18 @@ const isSame = (value: unknown, absent: unknown): boolean =>
 
 /** Reads and writes one message. Codecs are built once for each version. */
 export class MessageSchema<R, S> {
-  readonly #field: Field<R, S>;
+  readonly field: Field<R, S>;
   readonly #flexibleSince: number;
   readonly #codecs: (Codec<R, S> | undefined)[] = [];
 
   /** `flexibleSince` is the first version with compact lengths and tagged fields. */
   constructor(field: Field<R, S>, flexibleSince: number) {
-    this.#field = field;
+    this.field = field;
     this.#flexibleSince = flexibleSince;
   }
 
   #codec(version: number): Codec<R, S> {
-    return (this.#codecs[version] ??= this.#field.codecOf(version, version >= this.#flexibleSince, false));
+    return (this.#codecs[version] ??= this.field.codecOf(version, version >= this.#flexibleSince, false));
   }
 
   read(reader: WireReader, version: number): R {
