@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 TSC := node node_modules/typescript-native/bin/tsc
@@ -17,6 +17,7 @@ generate: node_modules/.package-lock.json
 	node packages/rpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/core
 	node packages/core/generate-config-docs.js
+	node --import=tsx packages/kafka/test/differential/generate-docs.ts
 
 # Run two checks in parallel, because each uses a single thread. The typed lint takes half of the total time.
 verify: node_modules/.package-lock.json
@@ -31,6 +32,7 @@ check-build:
 	node packages/rpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
 	node packages/core/generate-config-docs.js --check
+	node --import=tsx packages/kafka/test/differential/generate-docs.ts --check
 
 check-lint: check-build
 	$(BIN)/eslint -c packages/tooling/eslint.config.js --max-warnings 0 .
@@ -159,6 +161,11 @@ mutants: build
 # Runs the examples in Python, Go and Java. Prints "skipped" for languages that are not installed.
 test-clients: build
 	node --import=tsx --conditions=@tidemark/source test/clients/main.ts
+
+# Sends the same requests to Apache Kafka and Tidemark, and compares the responses. RECORD=1 renews the recording that `make test` replays.
+# Prints "skipped" without Java and Maven.
+test-differential: build
+	node --import=tsx --conditions=@tidemark/source packages/kafka/test/differential/main.ts $(if $(RECORD),--record)
 
 # Starts the compose files and tests them with failures. Prints "skipped" without a Docker engine.
 test-compose: build

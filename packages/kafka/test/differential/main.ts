@@ -1,0 +1,49 @@
+// `make test-differential`: sends all sequences to Apache Kafka and to Tidemark, and compares the responses. With `--record`, also replaces the
+// recording that `make test` replays. See README.md.
+
+import { parseArgs } from 'node:util';
+import { verdictOf } from './classify.ts';
+import { coverageOf } from './coverage.ts';
+import { KAFKA_VERSION, missingProgram, runOnKafka } from './kafka-target.ts';
+import { writeRecording } from './recording.ts';
+import { FAILED } from './runner.ts';
+import { allSequences } from './scenarios/index.ts';
+import { runOnTidemark } from './tidemark-target.ts';
+
+const { values: options } = parseArgs({ options: { record: { type: 'boolean' } } });
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
+function report(heading: string, problems: readonly string[]): void {
+  if (problems.length === 0) return;
+  print(`\n${heading}:\n${problems.join('\n')}`);
+  process.exitCode = 1;
+}
+
+async function compare(): Promise<void> {
+  const sequences = allSequences();
+  const { versions, fields, gaps } = coverageOf(sequences);
+  print(`${sequences.length} sequences for ${versions} API versions with ${fields} request fields`);
+  report('Not tested', gaps);
+
+  const kafka = await runOnKafka(sequences);
+  const incomplete = kafka.flatMap(({ scenario, input, responses }) => {
+    const last = responses.at(-1);
+    return typeof last === 'string' && last.startsWith(FAILED) ? [`${scenario} ${input}: ${last}`] : [];
+  });
+  report('Kafka did not complete these sequences, so nothing is recorded', incomplete);
+  if (options.record === true && incomplete.length === 0) writeRecording(kafka);
+
+  const { compared, intended, unintended, unused } = verdictOf(kafka, await runOnTidemark(sequences));
+  report('Unintended differences', unintended);
+  report('Intended differences that did not occur', unused);
+  print(
+    `${compared} responses compared with Kafka ${KAFKA_VERSION}: ${intended} fields differ as intended, ${unintended.length} kinds of difference are not intended`,
+  );
+}
+
+// Exiting also ends Kafka.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+
+const missing = missingProgram();
+if (missing === undefined) await compare();
+else print(`skipped: ${missing} is not installed`);
