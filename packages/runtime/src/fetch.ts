@@ -4,7 +4,7 @@
 import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
 import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { ByteBudget } from './byte-budget.ts';
-import { FetchOrder, type FetchPosition } from './fetch-order.ts';
+import { FetchOrder, type FetchPosition, type FetchTurn } from './fetch-order.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
 import type { Partition } from './partition.ts';
 import {
@@ -149,13 +149,12 @@ export class FetchPath {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
     }
     const outcomes = missing.slice();
-    const served: FetchPosition[] = [];
-    const skipped: FetchPosition[] = [];
+    const turns: FetchTurn[] = [];
     let left = Math.min(maxBytes, this.#maxBytes);
     const beyondEnd = new BeyondEndCheck(this.#readBarrier);
     for (const target of this.#order.sorted(found)) {
       const { request, partition, offset } = target;
-      const isFirst = served.length === 0;
+      const isFirst = turns.length === 0;
       const range = {
         offset,
         currentLeaderEpoch: request.currentLeaderEpoch,
@@ -168,12 +167,12 @@ export class FetchPath {
       if (isWithoutRecords(outcome)) outcome = await afterEmptyBatches(partition, range, outcome);
       if (isBeyondEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
       outcomes[target.at] = outcome;
-      if (outcome.sizeBytes > 0) served.push(target);
-      if (keepsTurn(range, request.maxBytes, outcome))
-        skipped.push({ partition, offset: outcome.nextOffset });
-      left = Math.max(0, left - outcome.sizeBytes);
+      const { sizeBytes, nextOffset } = outcome;
+      const isWaiting = keepsTurn(range, request.maxBytes, outcome);
+      if (sizeBytes > 0 || isWaiting) turns.push({ partition, offset, nextOffset, isWaiting });
+      left = Math.max(0, left - sizeBytes);
     }
-    this.#order.responded(served, skipped);
+    this.#order.responded(turns);
     // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.
     this.#responses.giveBack(taken - sizeOf(outcomes));
     return outcomes;

@@ -103,6 +103,48 @@ describe('a reader with a backlog', () => {
     }
   });
 
+  describe('that shares positions with another reader', () => {
+    /** Each call of the result fetches one batch, and returns its partition. */
+    function reader(offsets: number[], rotates: boolean): () => Promise<number> {
+      let order = [...offsets.keys()];
+      return async () => {
+        const partitions = order.map((index) => from('t', offsets[index], index));
+        const outcomes = await fetch(partitions, { maxBytes: 1 });
+        const { partition, nextOffset } = outcomes.find(({ sizeBytes }) => sizeBytes > 0)!;
+        offsets[partition] = nextOffset;
+        if (rotates) order = [...order.filter((index) => index !== partition), partition];
+        return partition;
+      };
+    }
+
+    beforeEach(async () => {
+      for (const partition of [0, 1, 2]) await fill(node, partition, 12, 10);
+    });
+
+    for (const rotates of [true, false]) {
+      const order = rotates ? 'rotating' : 'fixed';
+
+      it(`gets each partition in turn with a ${order} order, while the other one advances`, async () => {
+        const reads = [reader([4, 0, 0], rotates), reader([0, 4, 0], rotates)];
+        const served = ['', ''];
+        for (let count = 0; count < 9; count++) {
+          for (const [at, read] of reads.entries()) served[at]! += String(await read());
+        }
+        expect(served).deep.equal(['012012012', '012012012']);
+      });
+
+      it(`gets each partition in turn with a ${order} order, while the other one repeats its request`, async () => {
+        const read = reader([0, 0, 0], rotates);
+        let served = '';
+        for (let count = 0; count < 9; count++) {
+          served += String(await read());
+          await fetch([from('t', 0, 2), from('t', 11, 0)], { maxBytes: 1 });
+        }
+        expect(served).equal('012012012');
+      });
+    }
+  });
+
   for (const isolationLevel of ['read_uncommitted', 'read_committed'] as const) {
     it(`does not wait for minBytes if a limit has ended the read, with ${isolationLevel}`, async () => {
       await fill(node, 0, 5);
