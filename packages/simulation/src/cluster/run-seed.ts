@@ -13,6 +13,7 @@ import { GroupLoad } from './loads/group-load.ts';
 import { type ClientShare, drawLoads, type Loads } from './loads/loads.ts';
 import { OutageLoad } from './loads/outage-load.ts';
 import { drawProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
+import { LevelUpgrade } from './faults/level-upgrade.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { ReachabilityTrial, troubles, type Trouble } from './faults/reachability-trial.ts';
 import { RecordHistory } from './checkers/record-history.ts';
@@ -97,6 +98,7 @@ const MAX_SAFETY_MS = 120_000;
 export const HEALING_MS = 30_000;
 /** A trial takes about 10,000 events. */
 const TRIAL_ONE_IN = 4;
+const UPGRADE_ONE_IN = 6;
 /** A session, the time a controller needs to notice that heartbeats prove nothing, and an election in between. */
 const REPLACED_WITHIN_MS = 3_000;
 
@@ -206,6 +208,14 @@ class SeedRun {
     clients?.start();
     kafka?.start();
     nemesis.begin(this.#schedule);
+    const upgrade =
+      loads.upgradeAtMs === undefined
+        ? undefined
+        : new LevelUpgrade(
+            this.#world,
+            loads.upgradeAtMs,
+            new SimPrng(this.#options.seed).fork('upgrade client'),
+          );
     const isOver = (): boolean =>
       this.#hasFailed ||
       clock.monotonicMs() > MAX_SAFETY_MS ||
@@ -226,7 +236,7 @@ class SeedRun {
     clock.trace.note('healing');
     await this.#converge(
       nemesis,
-      { records, groups, replicas, upkeep, outages, clients, kafka },
+      { records, groups, replicas, upkeep, outages, clients, kafka, upgrade },
       prng.fork('healing'),
     );
     groups.stop();
@@ -247,7 +257,7 @@ class SeedRun {
 
   async #converge(
     nemesis: Nemesis,
-    { records, groups, replicas, upkeep, outages, clients, kafka }: Parts,
+    { records, groups, replicas, upkeep, outages, clients, kafka, upgrade }: Parts,
     prng: SimPrng,
   ): Promise<void> {
     const { clock, violations } = this.#world;
@@ -261,6 +271,7 @@ class SeedRun {
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ??
+            upgrade?.missing ??
             records.missing ??
             groups.missing ??
             outages?.missing ??
@@ -342,6 +353,7 @@ interface Parts {
   readonly outages: OutageLoad | undefined;
   readonly clients: ReturnType<ClientLoadFactory> | undefined;
   readonly kafka: KafkaLoad | undefined;
+  readonly upgrade: LevelUpgrade | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 1_000;
@@ -398,5 +410,7 @@ export function drawnBy(
     own.fork('loads'),
     profile === 'clients' && clients === 'never' ? 'always' : clients,
   );
-  return { schedule, loads: withProfile(loads, profile, own.fork('profile')) };
+  const upgrade = new SimPrng(seed).fork('upgrade');
+  const upgradeAtMs = upgrade.chance(UPGRADE_ONE_IN) ? upgrade.below(schedule.durationMs) : undefined;
+  return { schedule, loads: { ...withProfile(loads, profile, own.fork('profile')), upgradeAtMs } };
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { drawnBy, productionNodes, runSeed, type Regression } from '@tidemark/simulation';
+import { drawnBy, productionNodes, runSeed, type NodeFactory, type Regression } from '@tidemark/simulation';
 
 /** `SEED` and `SEEDS` select other seeds or more of them. `make sim` is faster. */
 const FIRST = Number(process.env['SEED'] ?? 1);
@@ -30,6 +30,22 @@ describe('a simulated cluster of production nodes', function () {
     expect(drawnBy(seed).loads.upkeep).not.to.equal(undefined);
     const { violation } = await runSeed({ seed, factory: productionNodes(seed), minEvents: 5_000 });
     expect(violation).to.equal(undefined);
+  });
+
+  it('raises metadata.version during a run', async () => {
+    const seed = 2;
+    const loads = { ...drawnBy(seed).loads, upgradeAtMs: 1_000 };
+    const schedule = { durationMs: 2_000, faults: [] };
+    const open = productionNodes(seed, loads);
+    const levels = new Set<number>();
+    const factory: NodeFactory = async (env) => {
+      const node = await open(env);
+      for (const afterMs of [800, 1_800]) env.clock.setTimer(afterMs, () => levels.add(node.metadataVersion));
+      return node;
+    };
+    const { violation } = await runSeed({ seed, schedule, loads, factory, minEvents: 3_000 });
+    expect(violation).to.equal(undefined);
+    expect([...levels]).to.include.members([1, 2]);
   });
 
   for (const name of readdirSync(REGRESSIONS).filter((file) => file.endsWith('.json'))) {

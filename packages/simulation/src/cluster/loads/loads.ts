@@ -31,6 +31,8 @@ export interface Loads {
   readonly isLean?: boolean | undefined;
   /** The run ends with `runBacklogTrial`. */
   readonly hasBacklogTrial?: boolean | undefined;
+  /** The cluster starts at `metadata.version` 1, and `LevelUpgrade` begins at this time. Undefined: it starts at the highest level. */
+  readonly upgradeAtMs?: number | undefined;
 }
 
 /** Work of production clients that a run can be limited to. `all`: the other three at the same time. */

@@ -2,12 +2,14 @@
 
 import { type ImageDigester, type TopicImage } from '@tidemark/controller';
 import {
+  type Clock,
   DiskError,
   failure,
   type Failure,
   invariant,
   isFailure,
   type Listener,
+  METADATA_VERSION_LEVEL,
   TidemarkError,
 } from '@tidemark/core';
 import {
@@ -18,6 +20,7 @@ import {
   openNode,
   type ReplicaManager,
   StartupError,
+  upgradeMetadata,
 } from '@tidemark/runtime';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import { type Loads } from '../loads/loads.ts';
@@ -64,7 +67,7 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
         raft: env.observer,
         onMetadata: (metadata) => {
           metadata.onImage((image) => env.onImage(new ImageOf(image, variant.digester)));
-          node = new ProductionNode(metadata, variant.digester);
+          node = new ProductionNode(metadata, clock, variant.digester);
           join(node);
         },
         onBroker: (replicas, groups) => {
@@ -158,18 +161,24 @@ const placesOfTopic = new WeakMap<TopicImage, readonly PartitionPlace[]>();
 class ProductionNode implements SimulatedNode {
   readonly holdsRecords = true;
   readonly #node: MetadataNode;
+  readonly #clock: Clock;
   readonly #digester: ImageDigester;
   replicas: ReplicaManager | undefined;
   groups: GroupCoordinator | undefined;
   serving: ServingBroker | undefined;
 
-  constructor(node: MetadataNode, digester: ImageDigester) {
+  constructor(node: MetadataNode, clock: Clock, digester: ImageDigester) {
     this.#node = node;
+    this.#clock = clock;
     this.#digester = digester;
   }
 
   get image(): ImageView {
     return new ImageOf(this.#node.image, this.#digester);
+  }
+
+  get metadataVersion(): number {
+    return this.#node.image.metadataVersion;
   }
 
   partitionsOf(name: string): readonly PartitionPlace[] {
@@ -256,6 +265,12 @@ class ProductionNode implements SimulatedNode {
 
   readonly transferLeadership: SimulatedNode['transferLeadership'] = (to, timeoutMs) =>
     this.#node.transferLeadership(to, timeoutMs);
+
+  async upgrade(timeoutMs: number): Promise<{ ok: true } | Failure> {
+    const request = { level: METADATA_VERSION_LEVEL, validateOnly: false, timeoutMs };
+    const response = await upgradeMetadata(this.#node, this.#clock, request);
+    return isFailure(response) ? response : { ok: true };
+  }
 
   async close(onStopping: () => void): Promise<void> {
     // A server process that is still starting exits without closing anything.

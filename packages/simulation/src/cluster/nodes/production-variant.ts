@@ -2,7 +2,7 @@
 // seconds include segment rolls, log deletion, and snapshots in one or more pieces.
 
 import { ImageDigester } from '@tidemark/controller';
-import { type BrokerConfig, NO_LIMIT, type NodeId } from '@tidemark/core';
+import { type BrokerConfig, METADATA_VERSION_LEVEL, NO_LIMIT, type NodeId } from '@tidemark/core';
 import { type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import { metadataLogConfig, type ReplicationSettings, type TopicSettings } from '@tidemark/runtime';
@@ -39,6 +39,8 @@ export interface Variant {
   readonly hasKafkaListener: boolean;
   /** Whether everything expires as quickly as `OutageLoad` needs it. */
   readonly hasOutages: boolean;
+  /** `metadata.version.initial` */
+  readonly initialLevel: number;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */
@@ -91,6 +93,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
     hasUpkeep: loads.upkeep !== undefined || loads.outages !== undefined,
     hasOutages: loads.outages !== undefined,
     hasKafkaListener: loads.kafka !== undefined,
+    initialLevel: loads.upgradeAtMs === undefined ? METADATA_VERSION_LEVEL : 1,
     settings: new Map(),
     configs: new Map(),
   };

@@ -105,7 +105,10 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
 }
 
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
-function configOf({ self, initialVoters }: NodeEnv, { unreachableMs, configs }: Variant): BrokerConfig {
+function configOf(
+  { self, initialVoters }: NodeEnv,
+  { unreachableMs, initialLevel, configs }: Variant,
+): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
   const voters = initialVoters.map(({ nodeId, endpoint }) => `${nodeId}@${endpoint.host}:${endpoint.port}`);
@@ -114,6 +117,7 @@ function configOf({ self, initialVoters }: NodeEnv, { unreachableMs, configs }: 
     'cluster.id=simulated',
     `controller.quorum.voters=${voters.join(',')}`,
     `broker.unreachable.timeout.ms=${unreachableMs}`,
+    `metadata.version.initial=${initialLevel}`,
     'authorizer.class.name=StandardAuthorizer',
     'allow.everyone.if.no.acl.found=true',
     'offsets.topic.num.partitions=2',
