@@ -1,4 +1,4 @@
-// The two LevelDB databases of a node, its lock and its metadata store, with each of their files missing, empty, truncated and zeroed.
+// The two LevelDB databases of a node, its lock and its metadata store, with each of their files missing, empty, truncated and zeroed, and the store with single flipped bits.
 
 import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -67,6 +67,60 @@ describe('a damaged LevelDB database', () => {
       }
     });
   }
+
+  const fileOf = async (kind: RegExp): Promise<string> =>
+    join(
+      root,
+      (await readdir(root)).find((name) => kind.test(name))!,
+    );
+  const flip = async (path: string, at: number): Promise<void> => {
+    const bytes = await readFile(path);
+    bytes[at]! ^= 1;
+    await writeFile(path, bytes);
+  };
+  /** Writes the keys from 0 to 99 one by one. They fill several blocks of the write-ahead log, and later of a table. */
+  const fill = async (): Promise<void> => {
+    const store = await LevelStore.open(root);
+    for (let key = 0; key < 100; key++) {
+      await store.write([{ key: Uint8Array.of(key), value: new Uint8Array(1_010) }], { sync: false });
+    }
+    await store.close();
+  };
+  const keys = async (): Promise<number[]> => {
+    const store = await LevelStore.open(root);
+    const iterator = store.iterate({ from: Uint8Array.of(0), to: Uint8Array.of(100) });
+    const entries = await iterator.next(Infinity);
+    await iterator.close();
+    await store.close();
+    return entries.map(({ key }) => key[0]!);
+  };
+
+  it('is not opened if one bit of a table has flipped', async () => {
+    await fill();
+    expect(await keys()).to.have.length(100);
+    const table = await fileOf(/\.ldb$/);
+    for (const at of [500, 50_000, (await readFile(table)).length - 100]) {
+      await flip(table, at);
+      expect(await keys().catch((cause: unknown) => cause)).to.include({ code: 'EBADMSG' });
+      await flip(table, at);
+    }
+    expect(await keys()).to.have.length(100);
+  });
+
+  it('has no write that follows a damaged one', async () => {
+    await fill();
+    await flip(await fileOf(/\.log$/), 3_500);
+    expect(await keys()).to.deep.equal([0, 1, 2]);
+    expect((await readFile(await fileOf(/\.log\.damaged$/))).length).to.be.above(100_000);
+  });
+
+  it('is opened after a crash that left an incomplete table and a torn write', async () => {
+    await fill();
+    await writeFile(join(root, '000099.ldb'), Buffer.alloc(100));
+    await truncate(await fileOf(/\.log$/), 32 * 1024 + 10);
+    expect(await keys()).to.have.length(31);
+    expect((await readdir(root)).join()).not.to.contain('damaged');
+  });
 });
 
 describe('a disk error', () => {

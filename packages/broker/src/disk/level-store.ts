@@ -17,6 +17,7 @@ import {
   type KeyValueStore,
   type KeyValueWrite,
 } from '@tidemark/core';
+import { verifyChecksums } from './level-checksums.ts';
 import { restoreCurrent } from './level-current.ts';
 import { levelError } from './level-errors.ts';
 import { errnoOf } from './node-disk-errors.ts';
@@ -76,6 +77,7 @@ export class LevelStore implements KeyValueStore {
     const disk = new NodeDisk(folder);
     await disk.makeDirectory('');
     await restoreCurrent(disk, disk.root);
+    await verifyChecksums(disk, disk.root);
     // Loaded on first use, so that processes without a store do not pay for it.
     const { Level: Library } = await import('level');
     const level: Level = new Library(disk.root, {
