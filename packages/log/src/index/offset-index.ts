@@ -50,6 +50,12 @@ export class OffsetIndex {
     return entry < 0 ? 0 : this.positionAt(entry);
   }
 
+  /** The last offset of the batch at `lookup(offset)`; undefined if the index has no entry for it. */
+  lastOffsetAtLookup(offset: number): number | undefined {
+    const entry = this.#floor(offset);
+    return entry < 0 ? undefined : this.offsetAt(entry);
+  }
+
   /** The position of the first entry above `offset`. The batch that contains the offset begins there or earlier. */
   positionAfter(offset: number): number {
     const entry = this.#floor(offset) + 1;

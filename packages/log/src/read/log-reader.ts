@@ -1,8 +1,8 @@
 // Reads complete batches starting at an offset: synchronously from the tail cache, otherwise with one index lookup and one sequential read.
 // Contract: never splits a batch and never returns one that ends at or above the limit. Fails with CORRUPT_MESSAGE if the offsets, length
-// or CRC of a batch on disk are invalid.
+// or CRC of a batch on disk are invalid. The CRC does not cover the base offset, so that is compared with the index and the adjacent batches.
 
-import { DiskError, failure, type Failure, type Offset } from '@tidemark/core';
+import { DiskError, failure, type DiskFile, type Failure, type Offset } from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -116,6 +116,7 @@ export class LogReader {
     try {
       const want = Math.min(segment.sizeBytes - position, Math.max(options.maxBytes, 0) + lead);
       const walk = new BatchWalk(offset, limit, options, this.#context.verifyReads);
+      walk.begin(segment.baseOffset, offsets.lastOffsetAtLookup(offset));
       let at = position;
       let bytes = new Uint8Array(Math.max(want, BATCH_HEADER_BYTES));
       for (;;) {
@@ -136,10 +137,29 @@ export class LogReader {
       if (walk.fault !== '' && walk.sizeBytes === 0) {
         return this.#corrupt(offset, `the batch at byte ${at + walk.at} of ${segment.path}: ${walk.fault}`);
       }
+      const { unconfirmed } = walk;
+      if (
+        unconfirmed &&
+        (await this.#overlaps(segment, held.file, at + unconfirmed.end, unconfirmed.lastOffset))
+      ) {
+        return this.#corrupt(
+          offset,
+          `the batch before byte ${at + unconfirmed.end} of ${segment.path}: ${OVERLAPS}`,
+        );
+      }
       return answer(walk.sizeBytes === 0 ? [] : [walk.batches], walk.sizeBytes, walk.nextOffset);
     } finally {
       await held.release();
     }
+  }
+
+  /** Whether the batch that ends at `position` claims offsets of the next batch or segment. */
+  async #overlaps(segment: Segment, file: DiskFile, position: number, lastOffset: number): Promise<boolean> {
+    const { segments, nextOffset } = this.#state;
+    if (lastOffset >= segments.endOffsetOf(segments.floorIndex(segment.baseOffset), nextOffset)) return true;
+    if (position >= segment.sizeBytes) return false;
+    const header = new Uint8Array(BATCH_HEADER_BYTES);
+    return (await readFully(file, header, position)) === header.length && beginsBy(header, 0, lastOffset);
   }
 
   #corrupt(offset: number, fault: string): Failure {
@@ -152,12 +172,22 @@ function answer(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: num
   return { ok: true, parts, sizeBytes, nextOffset: nextOffset as Offset };
 }
 
+const OVERLAPS = 'its offsets follow a gap and overlap the later ones';
+
+/** Whether there is a batch at `at` that begins at or below `offset`. The next batch may not be written yet. */
+function beginsBy(bytes: Uint8Array, at: number, offset: number): boolean {
+  return batchMagic(bytes, at) === 2 && batchBaseOffset(bytes, at) <= offset;
+}
+
 /** Selects the batches to return from bytes that begin with a batch at or before the requested one. */
 class BatchWalk {
   readonly #limit: number;
   readonly #options: ReadOptions;
   readonly #checkCrc: boolean;
   #expected: number | undefined;
+  #indexedLastOffset: number | undefined;
+  /** A batch after a gap that decides the result, and whose successor is not in the bytes. `end` is its end in the bytes. */
+  unconfirmed: { readonly end: number; readonly lastOffset: number } | undefined;
   /** Current position in the bytes. */
   at = 0;
   nextOffset: number;
@@ -170,6 +200,12 @@ class BatchWalk {
     this.#limit = limit;
     this.#options = options;
     this.#checkCrc = checkCrc;
+  }
+
+  /** The walk begins at the index entry with `indexedLastOffset`, or else at the start of the segment. */
+  begin(baseOffset: number, indexedLastOffset: number | undefined): void {
+    this.#indexedLastOffset = indexedLastOffset;
+    if (indexedLastOffset === undefined) this.#expected = baseOffset;
   }
 
   /** Returns 0 when done, or the number of bytes needed from `at` on to find the first batch. */
@@ -194,8 +230,19 @@ class BatchWalk {
         if (this.at > bytes.length) return BATCH_HEADER_BYTES;
         continue;
       }
-      if (lastOffset >= this.#limit) break;
       const isFirst = from < 0;
+      // Compaction leaves gaps, but so does a damaged base offset.
+      const followsGap = batchBaseOffset(bytes, this.at) > (this.#expected ?? Infinity);
+      const hasSuccessor = size + BATCH_HEADER_BYTES <= left;
+      if (followsGap && hasSuccessor && beginsBy(bytes, this.at + size, lastOffset)) {
+        this.fault = OVERLAPS;
+        break;
+      }
+      const unconfirmed = followsGap && !hasSuccessor ? { end: this.at + size, lastOffset } : undefined;
+      if (lastOffset >= this.#limit) {
+        if (isFirst) this.unconfirmed = unconfirmed;
+        break;
+      }
       if (this.sizeBytes + size > this.#options.maxBytes && !(isFirst && this.#options.atLeastOne)) break;
       if (size > left) {
         if (isFirst) return size;
@@ -206,6 +253,7 @@ class BatchWalk {
         break;
       }
       if (isFirst) from = this.at;
+      this.unconfirmed = unconfirmed;
       this.#expected = lastOffset + 1;
       this.nextOffset = lastOffset + 1;
       this.sizeBytes += size;
@@ -222,7 +270,11 @@ class BatchWalk {
     if (this.#expected !== undefined && base < this.#expected) {
       return `its base offset is ${base}, below ${this.#expected}`;
     }
-    if (batchLastOffset(bytes, this.at) < base) return 'its last offset is below its base offset';
+    const lastOffset = batchLastOffset(bytes, this.at);
+    if (lastOffset < base) return 'its last offset is below its base offset';
+    if (this.#expected === undefined && lastOffset !== this.#indexedLastOffset) {
+      return `its last offset is ${lastOffset}, but the index has ${this.#indexedLastOffset}`;
+    }
     return '';
   }
 }
