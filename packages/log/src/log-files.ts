@@ -97,7 +97,7 @@ export class LogFiles {
   /** Persists the producer state that an empty log starts with. Creates the segment's file, without which recovery ignores snapshots. */
   async saveInitialProducers(): Promise<void> {
     const { segments, producers, directory, nextOffset } = this.#state;
-    if (producers.size === 0) return;
+    if (producers.size === 0 && !producers.forgottenAt(nextOffset).ranges?.length) return;
     const { active } = segments;
     await openForWriting(active, this.#state, this.#context);
     const bytes = encodeProducerSnapshot(producers.snapshot(nextOffset));

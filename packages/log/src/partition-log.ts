@@ -355,6 +355,18 @@ export class PartitionLog {
     this.#state.producers.forgottenAt(this.nextOffset).bound(nextProducerId);
   }
 
+  /**
+   * Producers below `endProducerId` may continue their sequences from a deleted topic of the same name. A new log stores them as forgotten.
+   * Call this before the first append.
+   */
+  async inheritProducers(endProducerId: ProducerId): Promise<void> {
+    if (endProducerId === 0 || this.nextOffset > 0) return;
+    await this.#maintain(async () => {
+      this.#state.producers.forgottenAt(0).add(0, endProducerId - 1);
+      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
+    });
+  }
+
   /** Whether `append` would begin a transaction with this batch. False for repeated and invalid batches. */
   beginsTransaction(batch: AppendBatch): boolean {
     return this.#state.producers.begins(batch);

@@ -7,7 +7,14 @@
 // A forgotten producer must be able to continue with any sequence, because librdkafka and kafkajs do not recover from an error. Its batches
 // are kept in order as far as this broker has seen them.
 
-import { failure, partitionName, type Clock, type Failure, type TopicName } from '@tidemark/core';
+import {
+  failure,
+  partitionName,
+  type Clock,
+  type Failure,
+  type ProducerId,
+  type TopicName,
+} from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import {
   BATCH_HEADER_BYTES,
@@ -53,6 +60,11 @@ export class FirstSequences {
     }
   }
 
+  /** Producers with a lower ID may have written to a deleted topic of this name. 0 if this process has not seen one. */
+  formerProducersEnd(topic: TopicName): ProducerId {
+    return (this.#deletedTopics.get(topic) ?? 0) as ProducerId;
+  }
+
   /** Call this in the turn of the append. Returns OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch of a producer is missing. */
   check(
     address: PartitionAddress,
@@ -65,8 +77,7 @@ export class FirstSequences {
       // The log checks that the other batches of the producer follow its first one.
       if (batches.find((each) => each.producerId === producerId) !== batch) continue;
       const isForgotten =
-        partition.log.mayHaveForgotten(producerId) ||
-        producerId < (this.#deletedTopics.get(partition.topic) ?? 0);
+        partition.log.mayHaveForgotten(producerId) || producerId < this.formerProducersEnd(partition.topic);
       const expected = isForgotten ? this.#awaited(address, batch) : 0;
       if (expected === undefined) continue;
       const name = partitionName(partition.topic, partition.index);

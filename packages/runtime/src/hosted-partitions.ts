@@ -9,6 +9,7 @@ import {
   isFailure,
   type PartitionIndex,
   partitionName,
+  type ProducerId,
   TidemarkError,
   type TopicId,
   type TopicName,
@@ -65,6 +66,8 @@ export interface HostedPartitionsOptions {
   readonly image: MetadataImage;
   /** The settings of a topic under the given image. */
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
+  /** See `FirstSequences.formerProducersEnd`. */
+  readonly formerProducersEnd: (topic: TopicName) => ProducerId;
   /** Called when a log could not be opened, reconfigured or deleted. */
   readonly onError: (cause: unknown, partition: string) => void;
 }
@@ -229,6 +232,7 @@ export class HostedPartitions {
     const { folder, context, codecs, leaderships } = this.#options;
     const name = partitionName(topic.name, image.partition);
     const log = await this.#openOrReplace(topic, image.partition);
+    await log.inheritProducers(this.#options.formerProducersEnd(topic.name));
     if (!isWanted()) return;
     const { settings } = topic;
     // The settings may have changed while the log was being opened.

@@ -213,6 +213,7 @@ export class ReplicaManager implements TransactionPartitions {
       folder: options.folder,
       image: options.metadata.image,
       settings: options.settings,
+      formerProducersEnd: (topic) => this.#firstSequences.formerProducersEnd(topic),
       onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
     });
     this.#offline = new OfflineReplicas({

@@ -96,6 +96,15 @@ describe('the first batches of a producer', () => {
     expect(await sent(1, { producerId: 1_000 }), 'a newer producer').equal(GAP);
   });
 
+  it('can continue in a topic that was created again before a restart', async () => {
+    await create();
+    expect(await sent(0)).equal('ok');
+    node.change({ type: 'removeTopic', topicId });
+    await create();
+    await restart();
+    expect([await sent(1), await sent(1, { producerId: 1_000 })]).deep.equal(['ok', GAP]);
+  });
+
   describe('that the partition has forgotten', () => {
     beforeEach(expire);
 
