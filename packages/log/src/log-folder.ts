@@ -249,7 +249,10 @@ export class LogFolder {
     return this.#context.checkpoints.highWatermarks.get(name) as Offset | undefined;
   }
 
-  /** Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map. */
+  /**
+   * Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map. Takes the folder offline if one of
+   * these logs appends to a file that was removed.
+   */
   async saveHighWatermarks(highWatermarks: ReadonlyMap<string, Offset>): Promise<void> {
     const saved = this.#context.checkpoints.highWatermarks;
     for (const [name, offset] of highWatermarks) {
@@ -258,6 +261,7 @@ export class LogFolder {
       if (log?.isTruncating === false) saved.set(name, Math.min(offset, log.logEndOffset));
     }
     await this.#context.attempt('The high watermarks', () => saved.save());
+    for (const name of highWatermarks.keys()) await this.#open.get(name)?.checkActiveSegment();
   }
 
   /**

@@ -3,6 +3,7 @@
 // depends on `flush.policy`. All other operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
 import {
+  DiskError,
   failure,
   type Failure,
   invariant,
@@ -512,6 +513,19 @@ export class PartitionLog {
    */
   clean(part: CleanablePart, nowMs: number): Promise<CleaningReport> {
     return this.#compaction.clean(part, nowMs);
+  }
+
+  /** Takes the folder offline if another program has removed the active segment. Writes to its open file would still succeed, and be lost. */
+  async checkActiveSegment(): Promise<void> {
+    const { segments, truncations } = this.#state;
+    const { active } = segments;
+    if (!active.isCreated || this.#admission.isTruncating) return;
+    await this.#files.attempt('The active segment', async () => {
+      if ((await this.#context.disk.stat(active.path)) !== undefined) return;
+      const isStable = !this.#admission.isClosed && !this.#admission.isTruncating;
+      if (!isStable || segments.active !== active || this.#state.truncations !== truncations) return;
+      this.#context.goOffline(new DiskError('ENOENT', active.path, 'append to the removed file'));
+    });
   }
 
   /** Persists everything that recovery needs to start at the current log end. */

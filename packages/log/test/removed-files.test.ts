@@ -1,0 +1,21 @@
+// Another program removes the files of an open log.
+
+import { expect } from 'chai';
+import { append, appended, batchOf, NAME, openFolder, openLog } from './story.ts';
+
+describe('a log whose active segment is removed', () => {
+  it('stops accepting appends when its high watermark is saved', async () => {
+    const world = await openFolder();
+    const log = await openLog(world);
+    const save = (): Promise<void> => world.folder.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
+    await save();
+    await appended(log);
+    await save();
+    expect(world.offline).to.be.empty;
+    await world.disk.removeFile(`data/${NAME}/${'0'.repeat(20)}.log`);
+    await appended(log);
+    await save();
+    expect(world.folder.offline?.message).to.contain('removed file');
+    expect(append(log, batchOf())).to.include({ ok: false, error: 'KAFKA_STORAGE_ERROR' });
+  });
+});
