@@ -35,13 +35,16 @@ export class KafkaNetwork {
   connect(client: string, broker: number): SimStream | undefined {
     const { clock, hosts, violations } = this.#world;
     const serving = hosts.find(({ id }) => (id as number) === broker)?.node?.serving;
-    if (serving === undefined) return undefined;
+    if (serving === undefined || serving.node.disk.isWithdrawn) return undefined;
     const listener =
       serving.clients instanceof SimKafkaListener
         ? serving.clients
         : new SimKafkaListener(serving, this.#metrics, violations.report, this.#prng);
     const link = `${client} ${broker}`;
     const brokerClock = serving.env.clock;
+    serving.disconnect ??= () => {
+      for (const open of this.#connections) if (open.brokerClock === brokerClock) open.brokerEnd.destroy();
+    };
     const isCut = (): boolean => this.#cuts.has(link);
     const [clientEnd, brokerEnd] = SimStream.pair(clock, brokerClock, { prng: this.#prng, isCut });
     this.#connections.add({ link, brokerEnd, brokerClock });

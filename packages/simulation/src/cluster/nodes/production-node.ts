@@ -65,6 +65,9 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
       log: logOf(env),
       observer: {
         raft: env.observer,
+        onDisk: ({ isWithdrawn }) => {
+          if (isWithdrawn) node?.serving?.disconnect?.();
+        },
         onMetadata: (metadata) => {
           metadata.onImage((image) => env.onImage(new ImageOf(image, variant.digester)));
           node = new ProductionNode(metadata, clock, variant.digester);

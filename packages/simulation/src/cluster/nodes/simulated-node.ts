@@ -121,6 +121,8 @@ export interface ServingBroker {
   readonly node: OpenNode;
   /** Set by the first client that connects. */
   clients: ClientServer | undefined;
+  /** Closes the connections of Kafka clients. Called when the node withdraws, as in a server process. */
+  disconnect?: () => void;
 }
 
 export interface SimulatedNode {
