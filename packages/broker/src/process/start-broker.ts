@@ -119,10 +119,6 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const storage = new StorageMetrics();
     const replication = new ReplicationMetrics();
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
-    const diskAt =
-      options.diskAt ??
-      ((path: string) => new NodeDisk(path, (durationMs) => storage.fsync.observe(durationMs)));
-    const storeAt = options.storeAt ?? ((path: string) => LevelStore.open(path));
     const folder = resolve(config.get('log.dirs')[0]!);
     const peerCalls = new PeerCalls({ config, clock, listeners });
     let network: TcpNetwork | undefined;
@@ -130,10 +126,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const node = await openNode(
       {
         ...{ clock, prng, log, failure, codecs: nodeCodecs() },
-        disk: diskAt(folder),
-        directory: folder,
-        maxOpenFiles: maxLogDescriptors(processLimits()),
-        openStore: () => storeAt(join(folder, METADATA_STORE_NAME)),
+        ...storagePorts(options, folder, storage),
         openNetwork: (peers) => {
           network = openPeerNetwork(
             { config, clock, log, listeners, metrics: requests.security, calls: peerCalls },
@@ -206,6 +199,16 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await listeners.close(0);
     throw thrown;
   }
+}
+
+function storagePorts({ diskAt, storeAt }: BrokerOptions, folder: string, metrics: StorageMetrics) {
+  const storePath = join(folder, METADATA_STORE_NAME);
+  return {
+    disk: diskAt?.(folder) ?? new NodeDisk(folder, (durationMs) => metrics.fsync.observe(durationMs)),
+    directory: folder,
+    maxOpenFiles: maxLogDescriptors(processLimits()),
+    openStore: () => storeAt?.(storePath) ?? LevelStore.open(storePath),
+  };
 }
 
 /** Applies the dynamic connection limits now and after each change of the metadata. */
