@@ -29,7 +29,7 @@ export const REPORT_OFFLINE_MS = 1_000;
 const REPEAT_AFTER_CALLS = 10;
 /** Limit per request. Replicas that another broker could replace come first. They leave that group once they are reported. */
 const MAX_IN_ONE = 2_000;
-const MAX_CAUSE_CHARACTERS = 300;
+const MAX_CAUSE_CHARACTERS = 600;
 
 export class OfflineReplicas {
   readonly #options: OfflineReplicasOptions;

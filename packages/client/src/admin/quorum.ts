@@ -146,7 +146,13 @@ export class QuorumCalls {
   async upgradeMetadataVersion(options: MetadataUpgradeOptions): Promise<MetadataUpgrade> {
     const { level = 0, validateOnly = false } = options;
     const request = { level, validateOnly, timeoutMs: quorumWaitMs(this.#settings) };
-    const { error, ...levels } = await this.#any.change(adminService.UpgradeMetadataVersion, request);
+    const { error, ...levels } = await this.#any
+      .change(adminService.UpgradeMetadataVersion, request)
+      .catch((cause: unknown) => {
+        if (!(cause instanceof TidemarkError) || !cause.detail.includes('UNIMPLEMENTED')) throw cause;
+        const message = 'a node still runs a version that supports only level 1; upgrade all nodes first';
+        throw new TidemarkError('INVALID_UPDATE_VERSION', message, { cause });
+      });
     throwFromDetail(error);
     return levels;
   }
