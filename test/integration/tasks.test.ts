@@ -89,9 +89,10 @@ describe('docs/tasks.md', function () {
   }
 });
 
-/** The first line without numbers and column widths, because leaders and sizes vary between runs. */
+/** The first line without numbers, units of time and column widths, because leaders, durations and sizes vary between runs. */
 const shapeOf = (output: string): string =>
   output
     .split('\n', 1)[0]!
     .replace(/[\d.,]+/g, '0')
+    .replace(/\b0 ms\b/g, '0 s')
     .replace(/\s+/g, ' ');

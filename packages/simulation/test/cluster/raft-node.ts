@@ -28,6 +28,7 @@ import {
   type TermStart,
   type VoterChange,
   type VoterSet,
+  type VoterUpdate,
 } from '@tidemark/raft';
 import {
   type ImageView,
@@ -45,7 +46,7 @@ type Command =
 type Request =
   | { readonly type: 'command'; readonly command: Command }
   | { readonly type: 'read' }
-  | { readonly type: 'voters'; readonly change: VoterChange }
+  | { readonly type: 'voters'; readonly change: VoterChange | VoterUpdate }
   | { readonly type: 'transfer'; readonly to: NodeId | undefined };
 
 interface Answer {
@@ -67,6 +68,7 @@ interface Snapshot {
 }
 
 const FULL_DISK_RETRY_MS = 100;
+const VOTE_CHECK_MS = 200;
 
 const text = new TextEncoder();
 const untext = new TextDecoder();
@@ -250,6 +252,17 @@ class RaftNode implements SimulatedNode {
     );
     env.network.onMessage(({ from, payload }) => this.#received(from, payload));
     this.#drive();
+    this.#regainVote();
+  }
+
+  /** Requests the vote of this node for its directory, as long as it belongs to a lost one. */
+  #regainVote(): void {
+    const { self, endpoint, clock } = this.#env;
+    const voter = this.#raft.voters.find(({ nodeId }) => nodeId === self.nodeId);
+    if (voter !== undefined && voter.directoryId !== self.directoryId) {
+      void this.changeVoters({ type: 'update', voter: { ...self, endpoint } }, VOTE_CHECK_MS);
+    }
+    clock.setTimer(VOTE_CHECK_MS, () => this.#regainVote());
   }
 
   get status() {
@@ -287,7 +300,7 @@ class RaftNode implements SimulatedNode {
     return answer as never;
   }
 
-  changeVoters(change: VoterChange, timeoutMs: number): Promise<{ ok: true } | Failure> {
+  changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<{ ok: true } | Failure> {
     return this.#ask({ type: 'voters', change }, timeoutMs) as never;
   }
 

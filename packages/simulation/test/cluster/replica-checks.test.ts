@@ -2,11 +2,14 @@ import { expect } from 'chai';
 import { RECORD_TOPIC, ReplicaChecks } from '../../src/cluster/checkers/replica-checks.ts';
 import { type SimWorld } from '../../src/cluster/nodes/sim-world.ts';
 
+const DEFAULT_CONFIG = { cleanupPolicy: 'delete' };
+
 interface Replica {
   readonly highWatermark: number;
   readonly isLeader: boolean;
   readonly leaderEpoch: number;
   readonly log: {
+    readonly config?: typeof DEFAULT_CONFIG;
     readonly durableLogStartOffset?: number;
     readonly flushedOffset: number;
     readonly isQuiet: boolean;
@@ -49,7 +52,13 @@ function watched() {
   });
   const has = (id: number, partition: number, replica: Partial<Replica>): void => {
     const log = { durableLogStartOffset: 0, flushedOffset: 10, isQuiet: true };
-    held.set(`${id}/${partition}`, { highWatermark: 10, isLeader: false, leaderEpoch: 3, log, ...replica });
+    held.set(`${id}/${partition}`, {
+      highWatermark: 10,
+      isLeader: false,
+      leaderEpoch: 3,
+      ...replica,
+      log: { config: DEFAULT_CONFIG, ...(replica.log ?? log) },
+    });
   };
   return {
     has,

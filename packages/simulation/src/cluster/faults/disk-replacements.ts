@@ -66,6 +66,11 @@ export class DiskReplacements {
   }
 
   #probe(host: SimHost): void {
+    // A minimal node has no readiness check, and only its vote to wait for.
+    if (host.node?.holdsRecords === false && this.#missingVote(host) === undefined) {
+      this.#returning.delete(host);
+      return;
+    }
     const node = host.node?.serving?.node;
     if (node === undefined || host.isPaused || node.catchUp.pending !== undefined) {
       this.#world.clock.after(PROBE_MS, () => this.#probe(host));
