@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test test-fast build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 TSC := node node_modules/typescript-native/bin/tsc
@@ -49,6 +49,10 @@ TESTS = 'packages/*/test/**/*.test.ts' 'test/integration/**/*.test.ts'
 
 run-tests: check-build
 	node packages/tooling/run-tests.js $(TESTS)
+
+# The quick tests on simulated time, for use while you work.
+test-fast: build
+	node packages/tooling/run-tests.js --fast
 
 # Sends a file through a cluster, kills a leader halfway, and checks that every line arrived exactly once and in order.
 demo: build

@@ -3,12 +3,23 @@
 // a log may be cut, and have the sum: `N passed, N failed`.
 //
 //   node packages/tooling/run-tests.js PATTERN...
+//   node packages/tooling/run-tests.js --fast       only the tests on a simulated clock, without the exhaustive ones, in two processes
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { build } from 'esbuild';
 
 const SIMULATED =
   'packages/{core,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,runtime,simulation}/test/**/*.test.ts';
+/** Tests that try every crash point, interleaving or kind of damage, or many seeds. */
+const EXHAUSTIVE = [
+  'packages/controller/test/controller-properties.test.ts',
+  'packages/log/test/{compaction-crash,damaged-files,interleavings,log-model,pairs,search-model}.test.ts',
+  'packages/{queue,replication}/test/model.test.ts',
+  'packages/record/test/fuzz.test.ts',
+  'packages/runtime/test/quorum-crash.test.ts',
+  'packages/simulation/test/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
+];
+const STORAGE = 'packages/{log,runtime}/test/**/*.test.ts';
 const COMMANDS = [
   'packages/cli/test/**/*.test.ts',
   'test/integration/{cli-*,dev-cluster,packages,queue-concepts,tasks}.test.ts',
@@ -59,12 +70,26 @@ async function bundleCommand() {
 
 const write = (/** @type {string} */ text) => void process.stdout.write(text);
 const silent = () => undefined;
-await bundleCommand();
-const runs = await Promise.all([
-  mocha([...[SIMULATED, ...COMMANDS].flatMap((each) => ['--ignore', each]), ...process.argv.slice(2)], write),
-  mocha(COMMANDS, silent),
-  mocha(['--timeout', '120000', SIMULATED], silent),
-]);
+const ignoring = (/** @type {readonly string[]} */ patterns) =>
+  patterns.flatMap((each) => ['--ignore', each]);
+
+function fastTests() {
+  return Promise.all([
+    mocha([...ignoring(EXHAUSTIVE), STORAGE], write),
+    mocha([...ignoring([...EXHAUSTIVE, STORAGE]), SIMULATED], silent),
+  ]);
+}
+
+async function allTests() {
+  await bundleCommand();
+  return Promise.all([
+    mocha([...ignoring([SIMULATED, ...COMMANDS]), ...process.argv.slice(2)], write),
+    mocha(COMMANDS, silent),
+    mocha(['--timeout', '120000', SIMULATED], silent),
+  ]);
+}
+
+const runs = await (process.argv[2] === '--fast' ? fastTests() : allTests());
 for (const { text } of runs.slice(1)) write(text);
 const [passed, failed, skipped] = [0, 1, 2].map((at) =>
   runs.reduce((sum, { counts }) => sum + (counts?.[at] ?? 0), 0),
