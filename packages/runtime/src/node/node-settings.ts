@@ -12,7 +12,7 @@ import {
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
-import type { FolderSettings, LogConfig } from '@tidemark/log';
+import { defaultCleanerSettings, type FolderSettings, type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits } from '@tidemark/raft';
 import type { BrokerLifecycleOptions } from '../broker-lifecycle.ts';
 import { defaultCoordinatorLimits, type CoordinatorLimits } from '../coordinator/index.ts';
@@ -97,7 +97,8 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
       cleaner: {
         dedupeBufferBytes: config.get('log.cleaner.dedupe.buffer.size'),
         ioBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
-        maxInflatedBytes: maxInflatedBatchBytes,
+        // Stored batches were accepted under an earlier limit, or by a broker with more memory.
+        maxInflatedBytes: Math.max(maxInflatedBatchBytes, defaultCleanerSettings.maxInflatedBytes),
       },
     },
     metadataLog: {
