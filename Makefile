@@ -19,7 +19,6 @@ generate: node_modules/.package-lock.json
 	node packages/core/generate-config-docs.js
 	node --import=tsx packages/kafka/test/differential/generate-docs.ts
 
-# Run two checks in parallel, because each uses a single thread. The typed lint takes half of the total time.
 verify: node_modules/.package-lock.json
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types
 
@@ -35,7 +34,7 @@ check-build:
 	node --import=tsx packages/kafka/test/differential/generate-docs.ts --check
 
 check-lint: check-build
-	$(BIN)/eslint -c packages/tooling/eslint.config.js --max-warnings 0 .
+	$(BIN)/oxlint -c packages/tooling/oxlint.config.js --ignore-pattern '**/generated/**'
 
 check-types: check-build
 	$(TSC) -p packages/tooling/tsconfig.test.json

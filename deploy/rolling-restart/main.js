@@ -2,7 +2,6 @@
 // `make rolling-restart`: restarts three real servers one after another with SIGTERM, while a producer with default settings and a consumer
 // are running. Prints client errors (there should be none), the longest time without an acknowledgement, and the duration of each restart.
 // At the end every acknowledged record must exist exactly once. RATE: records per second (5,000); ROUNDS: restarts of each node (1).
-/* global AbortController */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

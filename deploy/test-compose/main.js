@@ -3,7 +3,6 @@
 // every acknowledged record must exist exactly once, after kills, pauses, a disconnected network, restarts, and `down` and `up`. Prints
 // "passed" and exits with 0, or prints the difference and exits with 1. Without Docker it prints "skipped" and exits with 0. The project's
 // containers, networks, volumes and image are always removed, also after SIGINT.
-/* global AbortController, AbortSignal */
 import { missingEngine, Project } from './engine.js';
 import { Load, readAll, requireKept } from './load.js';
 import { pause, run, say, step, until } from './steps.js';

@@ -1,6 +1,5 @@
 // Test steps with time limits, and commands that end with their step. Prints a line at the start and at the end of each step, with the
 // time.
-/* global AbortController, AbortSignal */
 import { spawn } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { performance } from 'node:perf_hooks';

@@ -2,7 +2,6 @@
 // `make test-watch`: a real Prometheus scrapes three real servers under load and evaluates the alerts. Every query of every dashboard panel
 // must return data. Then a node is killed: the corresponding alerts must fire, and must resolve when it is back. Requires `prometheus` and
 // `promtool` (Debian package: prometheus), otherwise the test is skipped. All temporary data is removed.
-/* global fetch, AbortController, URLSearchParams */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,5 @@
 // `make test-upgrade FROM=commit`: upgrades a loaded cluster of three nodes from that commit to this checkout, rolls it back, upgrades it
 // again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
-/* global AbortController */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

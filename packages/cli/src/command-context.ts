@@ -103,6 +103,6 @@ export async function write(stream: Writable, chunk: string | Uint8Array): Promi
       stream.on('drain', done).on('close', done).on('error', done);
     });
   }
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- both can change during the await
+  // oxlint-disable-next-line typescript/no-unnecessary-condition -- both can change during the await
   return !stream.destroyed && stream.errored === null;
 }

@@ -64,7 +64,8 @@ describe('types of client settings', () => {
 
   it('reject unknown names, also in variables, and values of the wrong type', () => {
     // @ts-expect-error -- Did you mean linger.ms?
-    expect(() => new Producer({ brokers, config: { linger: 5 } })).to.throw('Did you mean linger.ms?');
+    const create = () => new Producer({ brokers, config: { linger: 5 } }); // oxlint-disable-line typescript/no-deprecated
+    expect(create).to.throw('Did you mean linger.ms?');
     const config = { acks: 'all', lingerMs: 5 } as const;
     // @ts-expect-error -- Did you mean linger.ms?
     expect(() => new Producer({ brokers, config })).to.throw('Did you mean linger.ms?');

@@ -5,7 +5,7 @@ import { failure, type Failure } from '@tidemark/core';
 export const MAX_NAME = 255;
 export const MAX_PRINCIPAL = 1024;
 
-// eslint-disable-next-line no-control-regex -- they are what must not be in a name
+// oxlint-disable-next-line no-control-regex -- they are what must not be in a name
 const CONTROL = /[\u0000-\u001f\u007f]/;
 export const isName = (name: string, longest = MAX_NAME): boolean =>
   name !== '' && name.length <= longest && !CONTROL.test(name);

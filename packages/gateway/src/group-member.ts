@@ -71,6 +71,7 @@ export async function deliver<T>(
         onEnd();
         return;
       }
+      // oxlint-disable-next-line no-useless-assignment -- the next iteration reads it
       last = thrown.message;
       outbox.error(thrown);
     }

@@ -24,7 +24,7 @@ const MAX_BYTES = 100 * 1024 * 1024;
 export async function startWithContext(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly broker: TestBroker; readonly context: BrokerContext }> {
-  const { serve } = RequestServer.prototype; // eslint-disable-line @typescript-eslint/unbound-method -- called with its object
+  const { serve } = RequestServer.prototype; // oxlint-disable-line typescript/unbound-method -- called with its object
   let context: BrokerContext | undefined;
   RequestServer.prototype.serve = function (this: RequestServer, ...rest) {
     context = this.context as unknown as BrokerContext;

@@ -21,7 +21,7 @@ export interface TableOptions {
 const GAP = '  ';
 
 // Replaces C0 and C1 control characters, because data from a topic could otherwise move the cursor or break the rows.
-// eslint-disable-next-line no-control-regex
+// oxlint-disable-next-line no-control-regex
 export const CONTROLS = /[\u0000-\u001f\u007f-\u009f]/g;
 
 const printable = (text: string): string =>

@@ -64,7 +64,7 @@ export function command<
   const T extends string,
   F extends FieldCodecs,
   R extends FieldCodecs,
-  // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- most commands have no optional fields
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- most commands have no optional fields
   O extends FieldCodecs = Readonly<Record<never, never>>,
 >(schema: CommandSchema<T, F, O, R>): CommandSchema<T, F, O, R> {
   return schema;

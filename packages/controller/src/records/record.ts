@@ -46,7 +46,7 @@ export function record<
   const T extends string,
   K extends FieldCodecs,
   F extends FieldCodecs,
-  // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- most records have no optional fields
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- most records have no optional fields
   O extends FieldCodecs = Readonly<Record<never, never>>,
 >(schema: RecordSchema<T, K, F, O>): RecordSchema<T, K, F, O> {
   return schema;

@@ -2,7 +2,7 @@
 
 import { MessageSchema, struct, type Received, type Sent, type Field } from './schema.ts';
 
-type AnyFields = Record<string, Field<any, any>>; // eslint-disable-line @typescript-eslint/no-explicit-any
+type AnyFields = Record<string, Field<any, any>>; // oxlint-disable-line typescript/no-explicit-any
 
 export interface Api<Request, Response> {
   readonly key: number;

@@ -116,7 +116,7 @@ export class OptionalField<Received, Sent = Received> extends Field<Received, Se
 }
 
 export type Fields = Readonly<Record<string, Field<never, never> | Field<unknown, never>>>;
-type AnyFields = Record<string, Field<any, any>>; // eslint-disable-line @typescript-eslint/no-explicit-any
+type AnyFields = Record<string, Field<any, any>>; // oxlint-disable-line typescript/no-explicit-any
 
 export type Received<F extends AnyFields> = {
   readonly [K in keyof F]: F[K] extends { readonly types: { readonly received: infer R } } ? R : never;

@@ -38,7 +38,8 @@ export class TermHasher implements TermHash {
   /** FNV-1a and FxHash, byte by byte. */
   #add(bytes: Uint8Array, at: number, length: number): void {
     let { first, second } = this;
-    for (let end = at + length; at < end; at++) {
+    const end = at + length;
+    for (; at < end; at++) {
       const byte = bytes[at]!;
       first = Math.imul(first ^ byte, 0x01000193);
       second = Math.imul(((second << 5) | (second >>> 27)) ^ byte, 0x27220a95);

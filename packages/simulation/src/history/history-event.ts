@@ -36,5 +36,5 @@ export function parseHistoryLine(line: string): HistoryEvent {
 
 export function tell(checker: HistoryChecker, event: HistoryEvent): void {
   const [name, ...given] = event;
-  (checker[name] as (...given: readonly unknown[]) => void).apply(checker, given);
+  (checker[name] as (...given: readonly unknown[]) => void)(...given);
 }

@@ -18,6 +18,7 @@ export class SimStream implements ByteStream {
   readonly #clock: SimTime;
   readonly #link: SimLink;
   readonly #closeListeners: (() => void)[] = [];
+  // oxlint-disable-next-line no-unused-private-class-members -- the rule misses accesses to its private members
   #peer: SimStream = this;
   #onData: (chunk: Buffer) => void = () => undefined;
   /** Written by the peer and not delivered yet. */
