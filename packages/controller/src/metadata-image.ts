@@ -11,6 +11,7 @@ import {
 } from '@tidemark/core';
 import { NO_ACCESS, type AccessImage } from './access.ts';
 import type { Endpoint } from './fields.ts';
+import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { groupConfigTable } from './group-configs.ts';
 import type { ImageTables } from './image-table.ts';
 import { formatLevels, type Format } from './metadata-version.ts';
@@ -220,6 +221,11 @@ export class MetadataImage {
   /** The first producer id that was not assigned to a broker yet. */
   get nextProducerId(): ProducerId {
     return this.parts.nextProducerId;
+  }
+
+  /** The last deletion of a topic with this name, if it is remembered. The name may be in use again. */
+  deletedTopic(name: TopicName): DeletedTopic | undefined {
+    return deletedTopicTable.of(this.parts).get(name);
   }
 }
 

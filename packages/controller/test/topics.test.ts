@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { isTopicId, type BrokerId, type TopicId } from '@tidemark/core';
+import { imageEntries, imageFromEntries, type MetadataImage } from '@tidemark/controller';
+import { isTopicId, type BrokerId, type TopicId, type TopicName } from '@tidemark/core';
 import { newTopic, TestCluster, uuid } from './cluster.ts';
 
 const configs = (record: Record<string, string>) => new Map(Object.entries(record));
@@ -211,6 +212,52 @@ describe('deleting topics', () => {
       'INVALID_REQUEST',
     ]);
     expect([...cluster.image.topics()].map(({ name }) => name)).to.deep.equal(['c']);
+  });
+
+  describe('to which producers may have written', () => {
+    const allocate = (cluster: TestCluster): void => {
+      const brokerEpoch = cluster.image.broker(1)!.epoch;
+      cluster.must({ type: 'allocateProducerIds', brokerId: 1 as BrokerId, brokerEpoch });
+    };
+    const createAndDelete = (cluster: TestCluster, ...names: string[]): void => {
+      const topics = names.map((name) => ({ name }));
+      cluster.create(...topics);
+      cluster.must({ type: 'deleteTopics', topics });
+    };
+    const remembered = ({ image }: Pick<TestCluster, 'image'>, name: string): number | undefined =>
+      image.deletedTopic(name as TopicName)?.nextProducerId;
+
+    it('remembers the producers of the last deletion, also in the stored image', () => {
+      const cluster = TestCluster.withBrokers(1);
+      for (const nextProducerId of [1_000, 2_000]) {
+        allocate(cluster);
+        createAndDelete(cluster, 'a');
+        expect(remembered(cluster, 'a')).to.equal(nextProducerId);
+      }
+      cluster.create({ name: 'a' }, { name: 'b' });
+      expect([remembered(cluster, 'a'), remembered(cluster, 'b')]).to.deep.equal([2_000, undefined]);
+      const image = imageFromEntries(imageEntries(cluster.image)) as MetadataImage;
+      expect(remembered({ image }, 'a')).to.equal(2_000);
+    });
+
+    it('forgets the oldest deletions beyond 10,000', () => {
+      const cluster = TestCluster.withBrokers(1);
+      allocate(cluster);
+      for (const name of ['a', 'b', 'a']) createAndDelete(cluster, name);
+      createAndDelete(cluster, ...Array.from({ length: 9_999 }, (_, index) => `t${index}`));
+      expect(['a', 'b', 't0'].map((name) => remembered(cluster, name))).to.deep.equal([
+        1_000,
+        undefined,
+        1_000,
+      ]);
+    });
+
+    it('remembers nothing at metadata.version 1', () => {
+      const cluster = TestCluster.withBrokers(1, { file: 'metadata.version.initial=1' });
+      allocate(cluster);
+      createAndDelete(cluster, 'a');
+      expect(remembered(cluster, 'a')).to.equal(undefined);
+    });
   });
 
   it('rejects a topic that is listed by name and by id', () => {

@@ -230,7 +230,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
     this.#joins = new TransactionJoins();
-    this.#firstSequences = new FirstSequences(clock);
+    this.#firstSequences = new FirstSequences(clock, () => this.image);
     this.#leaderships.follow({
       began: ({ log }) => log.boundForgottenProducers(this.image.nextProducerId),
       ended: () => undefined,

@@ -1,6 +1,6 @@
 // With which sequence a producer may start in a partition that does not know it.
 
-import type { BrokerId, Offset, PartitionIndex, ProducerId, TopicId } from '@tidemark/core';
+import type { BrokerId, Offset, PartitionIndex, ProducerId, TopicId, TopicName } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { expect } from 'chai';
 import { at, ReplicaNode, SELF } from './replica-node.ts';
@@ -102,6 +102,17 @@ describe('the first batches of a producer', () => {
     node.change({ type: 'removeTopic', topicId });
     await create();
     await restart();
+    expect([await sent(1), await sent(1, { producerId: 1_000 })]).deep.equal(['ok', GAP]);
+  });
+
+  it('can continue in a topic whose deletion this process has not seen', async () => {
+    const deleted = { name: 't' as TopicName, nextProducerId: 1_000 as ProducerId, imageOffset: 0 };
+    node.change(
+      { type: 'deletedTopic', ...deleted },
+      { type: 'producerIds', nextProducerId: 2_000 as ProducerId },
+    );
+    await restart();
+    await create();
     expect([await sent(1), await sent(1, { producerId: 1_000 })]).deep.equal(['ok', GAP]);
   });
 

@@ -12,10 +12,13 @@ import {
   uuid,
   type Failure,
   type TopicId,
+  type TopicName,
   type TypeOf,
 } from '@tidemark/core';
+import { deletedTopicTable, MAX_DELETED_TOPICS } from '../deleted-topics.ts';
 import { resultOf } from '../fields.ts';
 import type { MetadataImage, TopicImage } from '../metadata-image.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
 import { command, handled } from './command.ts';
 
 /** A topic name, id or both. If both are given, they must match. */
@@ -43,14 +46,27 @@ export const deleteTopics = command({
       }
       return { ok: true, name: topic.name, topicId: topic.id };
     });
-    return handled(
-      { topics: results },
-      results.flatMap((result) =>
-        result.ok ? [{ type: 'removeTopic', topicId: result.topicId } as const] : [],
-      ),
-    );
+    const deleted = results.filter((result) => result.ok);
+    const names = new Set(deleted.map(({ name }) => name));
+    return handled({ topics: results }, [
+      ...deleted.map(({ topicId }) => ({ type: 'removeTopic', topicId }) as const),
+      ...rememberDeleted(names, image),
+    ]);
   },
 });
+
+/** The records that remember these deletions, and forget the oldest ones beyond the limit. */
+function rememberDeleted(names: ReadonlySet<TopicName>, image: MetadataImage): readonly MetadataRecord[] {
+  const { nextProducerId, offset: imageOffset } = image;
+  if (names.size === 0 || nextProducerId === 0 || !image.allows('deletedTopics')) return [];
+  const others = [...deletedTopicTable.of(image.parts).values()].filter(({ name }) => !names.has(name));
+  const excess = others.length + names.size - MAX_DELETED_TOPICS;
+  const oldest = excess > 0 ? others.sort((a, b) => a.imageOffset - b.imageOffset).slice(0, excess) : [];
+  return [
+    ...oldest.map(({ name }) => ({ type: 'removeDeletedTopic', name }) as const),
+    ...[...names].map((name) => ({ type: 'deletedTopic', name, nextProducerId, imageOffset }) as const),
+  ];
+}
 
 function findTopic({ name, topicId }: DeleteTopic, image: MetadataImage): TopicImage | Failure {
   if (name === undefined && topicId === undefined) {

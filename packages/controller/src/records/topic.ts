@@ -1,6 +1,8 @@
 // Records about topics and their configs.
 
-import { nullable, text, topicName, uuid, type TopicId } from '@tidemark/core';
+import { nullable, text, topicName, uuid, type ProducerId, type TopicId } from '@tidemark/core';
+import { deletedTopicTable } from '../deleted-topics.ts';
+import { int64 } from '../fields.ts';
 import { changedValues, record } from './record.ts';
 
 const key = { topicId: uuid<TopicId>() };
@@ -42,4 +44,26 @@ export const removeTopic = record({
   key,
   fields: {},
   apply: (draft, { topicId }) => draft.removeTopic(topicId),
+});
+
+/** Stays when the name is used again, because replicas and partitions of the new topic can be created much later. */
+export const deletedTopic = record({
+  type: 'deletedTopic',
+  code: 24,
+  format: 'deletedTopics',
+  key: { name: topicName },
+  fields: { nextProducerId: int64<ProducerId>(), imageOffset: int64<number>() },
+  apply: ({ parts }, { name, nextProducerId, imageOffset }) =>
+    deletedTopicTable.put(parts, { name, nextProducerId, imageOffset }),
+  stored: (now, before) =>
+    deletedTopicTable.changes(now, before).map(([{ name }, after]) => [{ name }, after]),
+});
+
+export const removeDeletedTopic = record({
+  type: 'removeDeletedTopic',
+  code: 25,
+  format: 'deletedTopics',
+  key: { name: topicName },
+  fields: {},
+  apply: ({ parts }, { name }) => deletedTopicTable.delete(parts, name),
 });
