@@ -385,8 +385,13 @@ export class Leadership {
 
   #refused(progress: Progress, previous: LogPosition, conflict: LogPosition): void {
     if (progress.state === 'snapshot') return;
-    // A late refusal: the follower has confirmed more since then.
-    if (previous.endOffset <= progress.matchOffset) return;
+    if (previous.endOffset <= progress.matchOffset) {
+      // The follower has confirmed this position. Either the response is late, or the follower has lost its log since, for example because
+      // it was restored from a copy. A probe at the confirmed offset tells which.
+      progress.become('probing', progress.matchOffset);
+      progress.lostLog();
+      return;
+    }
     if (progress.state === 'probing' && previous.endOffset !== progress.nextOffset) return;
     const mine = this.#context.log.endOfTerm(conflict.term);
     const common =

@@ -76,7 +76,7 @@ export class Progress {
     }
   }
 
-  /** The replica has lost log entries that it had confirmed. */
+  /** The replica may have lost log entries that it had confirmed. */
   lostLog(): void {
     this.matchOffset = 0 as Offset;
     this.sentCommitOffset = -1;

@@ -42,6 +42,38 @@ describe('an observer that returns without its log before the leader has forgott
   });
 });
 
+describe('a voter that is restored from an older copy under the same leader', () => {
+  function restoredGroup(): ReplicaGroup {
+    const group = groupOf([1, 2, 3]);
+    group.elect(1);
+    group.run(1_000);
+    const { disk } = group.member(3);
+    const copy = [...disk.entries];
+    for (let at = 0; at < 5; at++) group.propose(1, `entry ${at}`);
+    group.run(1_000);
+    group.crash(3);
+    disk.entries = copy;
+    group.start(3);
+    return group;
+  }
+
+  it('receives the lost entries again', () => {
+    const group = restoredGroup();
+    group.run(1_000);
+    expect(group.leader?.node).equals(1);
+    expect(group.raft(3).commitOffset).equals(group.raft(1).commitOffset);
+  });
+
+  it('counts towards the majority for new entries', () => {
+    const group = restoredGroup();
+    const before = group.raft(1).commitOffset;
+    group.crash(2);
+    group.propose(1, 'new');
+    group.run(1_000);
+    expect(group.raft(1).commitOffset).equals(before + 1);
+  });
+});
+
 describe('a voter removal that only the removed leader has stored', () => {
   it('does not prevent the election of another leader', () => {
     const group = groupOf([1, 2]);
