@@ -10,25 +10,26 @@ import { brokersOf, controllerFor } from './brokers.ts';
 
 const LEADER_NOT_AVAILABLE = errorTable.LEADER_NOT_AVAILABLE.code;
 
-const topicAnswer = ({
-  name = '',
-  topicId = '',
-  internal = false,
-  error,
-  partitions = [],
-}: TopicMetadata) => ({
+// No spreads here: V8 gives each such copy its own hidden class, which triples the memory of a response with many topics.
+const topicResponse = (
+  { name = '', topicId = '', internal = false, error, partitions = [] }: TopicMetadata,
+  topicAuthorizedOperations: number,
+) => ({
   errorCode: errorCode(error),
   // A topic that was requested by its ID and not found has no name.
   name: name === '' && topicId !== '' ? null : name,
   topicId,
   isInternal: internal,
-  partitions: partitions.map(({ partition = 0, leaderId = -1, leaderEpoch = -1, ...rest }) => ({
-    errorCode: leaderId === -1 ? LEADER_NOT_AVAILABLE : 0,
-    ...{ partitionIndex: partition, leaderId, leaderEpoch },
-    replicaNodes: rest.replicas ?? [],
-    isrNodes: rest.inSyncReplicas ?? [],
-    offlineReplicas: rest.offlineReplicas ?? [],
+  partitions: partitions.map((partition) => ({
+    errorCode: (partition.leaderId ?? -1) === -1 ? LEADER_NOT_AVAILABLE : 0,
+    partitionIndex: partition.partition ?? 0,
+    leaderId: partition.leaderId ?? -1,
+    leaderEpoch: partition.leaderEpoch ?? -1,
+    replicaNodes: partition.replicas ?? [],
+    isrNodes: partition.inSyncReplicas ?? [],
+    offlineReplicas: partition.offlineReplicas ?? [],
   })),
+  topicAuthorizedOperations,
 });
 
 export const metadataHandler = serve(metadata, {
@@ -47,13 +48,14 @@ export const metadataHandler = serve(metadata, {
         .map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
       clusterId: response.clusterId ?? null,
       controllerId: controllerFor(response),
-      topics: (response.topics ?? []).map((topic) => ({
-        ...topicAnswer(topic),
-        topicAuthorizedOperations:
+      topics: (response.topics ?? []).map((topic) =>
+        topicResponse(
+          topic,
           request.includeTopicAuthorizedOperations && topic.error == null
             ? authorizedOperations(context, caller, 'topic', topic.name ?? '')
             : NOT_ASKED,
-      })),
+        ),
+      ),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? clusterOperations(context, caller)
         : NOT_ASKED,
