@@ -14,6 +14,8 @@ import { makeProgram } from './program/program.ts';
 // trigger a full garbage collection, which takes a fifth of a busy server's CPU time. Letting the heap grow to four times its live size
 // costs about 20 MB and avoids almost all of these collections.
 setFlagsFromString('--heap-growing-percent=300');
+// By default, a background thread frees unused buffers. Without a free core it falls behind, and the process grows past its memory limits.
+setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 
 const SIGNAL_EXIT = { SIGINT: 130, SIGTERM: 143 } as const;
 
