@@ -30,7 +30,7 @@ export class DirectoryLevel {
     if (level > this.#level) {
       this.#level = level;
       this.#ports.log.info(
-        { level, highestLevel: METADATA_VERSION_LEVEL },
+        { metadataVersion: level, highestLevel: METADATA_VERSION_LEVEL },
         level < METADATA_VERSION_LEVEL
           ? `${METADATA_VERSION} is below the highest level of this node: when all nodes are upgraded, run \`tidemark cluster upgrade\``
           : `${METADATA_VERSION} is at the highest level of this node`,
