@@ -120,6 +120,7 @@ describe('GroupService', () => {
     });
     expect(late.error?.name).to.equal('ILLEGAL_GENERATION');
 
+    await served(broker, 'none');
     const { groups } = await call(groupService.DescribeGroups, { groupIds: ['g', 'none'] });
     expect(groups[0]).to.deep.include({
       groupId: 'g',
@@ -306,6 +307,7 @@ describe('GroupService', () => {
     expect(twice.groups[0]!.error?.name).to.equal('INVALID_REQUEST');
     // The group id would be repeated in each record, turning 200 kB of request into about 100 MB.
     const groupId = 'n'.repeat(10_000);
+    await served(broker, groupId);
     const offsets = Array.from({ length: 10_000 }, () => ({ topic: 'orders', partition: 0, offset: 1 }));
     const large = await call(groupService.CommitOffsets, { groupId, generationId: -1, offsets });
     expect(large.error?.name).to.equal('INVALID_REQUEST');
