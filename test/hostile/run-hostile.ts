@@ -179,7 +179,12 @@ export class HostileRun {
   async #heldMb(): Promise<number> {
     // Use a new connection, because the server may close a kept one just when it is used again.
     const headers = { connection: 'close' };
-    const page = await (await fetch(`http://${this.server.listeners.HTTP}/metrics`, { headers })).text();
+    const response = await fetch(`http://${this.server.listeners.HTTP}/metrics`, { headers }).catch(
+      (cause: unknown) => {
+        throw new Error(`the broker does not respond; its log ends with:\n${this.server.stderr}`, { cause });
+      },
+    );
+    const page = await response.text();
     const bytes = ['nodejs_heap_size_used_bytes', 'nodejs_external_memory_bytes'].map((name) =>
       Number(new RegExp(`^${name} (\\S+)`, 'm').exec(page)?.[1] ?? 0),
     );
