@@ -107,9 +107,9 @@ describe('chaos test tools', function () {
     }
   });
 
-  /** Runs `make chaos` with these arguments. */
+  /** Runs `make chaos` with these arguments, from the built packages, which load faster. */
   function chaos(...args: readonly string[]): ReturnType<typeof spawn> {
-    return spawn(process.execPath, ['--import=tsx', '--conditions=@tidemark/source', MAIN, ...args], {
+    return spawn(process.execPath, ['--import=./packages/tooling/register-typescript.js', MAIN, ...args], {
       stdio: ['ignore', 'pipe', 'ignore'],
       env: { ...cleanEnvironment(), TMPDIR: folder },
     });
@@ -130,9 +130,7 @@ describe('chaos test tools', function () {
     return lines.map((line) => line.trim().split(/\s+/).map(Number)).flatMap(([child, parent]) => (parent === pid ? [child!] : [])); // prettier-ignore
   }
 
-  /** Only our own files, because the TypeScript loader has a cache there. */
-  const left = async (): Promise<readonly string[]> =>
-    (await readdir(folder)).filter((name) => name.startsWith('tidemark'));
+  const left = (): Promise<readonly string[]> => readdir(folder);
 
   const isAlive = (pid: number): boolean => {
     try {

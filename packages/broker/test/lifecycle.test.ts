@@ -232,16 +232,8 @@ describe('the server process', function () {
   const serve = (flags: Readonly<Record<string, string>>): ChildProcess =>
     spawn(
       process.execPath,
-      [
-        '--import',
-        'tsx',
-        '--conditions=@tidemark/source',
-        '--input-type=module',
-        '-e',
-        source,
-        JSON.stringify(flags),
-      ],
-      { cwd: import.meta.dirname, stdio: ['ignore', 'pipe', 'pipe'] },
+      [...process.execArgv, '--input-type=module', '-e', source, JSON.stringify(flags)],
+      { stdio: ['ignore', 'pipe', 'pipe'] },
     );
   const read = async (stream: NodeJS.ReadableStream | null): Promise<string> => {
     const chunks: string[] = [];
