@@ -1,21 +1,25 @@
 // Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
 import { expect } from 'chai';
 import { Admin, Consumer, Producer, QueueConsumer } from '@tidemark/client';
+import { eventually } from './cluster.ts';
 import { startServer, type CommandResult, type ServerProcess } from './start-server.ts';
 
 describe('tidemark group and consume -g', function () {
   this.timeout(180_000);
 
   let server: ServerProcess;
+  let admin: Admin;
 
   before(async () => {
     server = await startServer({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
+    admin = new Admin({ brokers: [server.address] });
     await cli(['topic', 'create', 'orders', '-p', '2']);
     const lines = Array.from({ length: 10 }, (_, at) => `v${at}\n`).join('');
     await cli(['produce', 'orders', '-f', '%v\\n', '-p', '0'], lines);
   });
 
   after(async () => {
+    await admin.close();
     await server.dispose();
   });
 
@@ -35,6 +39,14 @@ describe('tidemark group and consume -g', function () {
   const committed = async (group: string): Promise<number> =>
     (await json<Situation>(['group', 'describe', group])).partitions.find(({ partition }) => partition === 0)!
       .committedOffset;
+
+  /** Waits until the share group has this start offset in partition 0. */
+  const startsAt = (group: string, offset: number): Promise<unknown> =>
+    eventually(`start offset ${offset} of ${group}`, 60_000, async () =>
+      (await admin.shareGroupOffsets(group)).find(
+        ({ partition, startOffset }) => partition === 0 && startOffset === offset,
+      ),
+    );
 
   it('continues at the committed offset', async () => {
     const first = await cli(['consume', 'orders', '-g', 'billing', '-n', '4', '-f', '%v ']);
@@ -87,14 +99,12 @@ describe('tidemark group and consume -g', function () {
 
   it('consumes a topic as a queue, and shows the records that the group has given up', async () => {
     const brokers = [server.address];
-    const admin = new Admin({ brokers });
     await admin.createTopic({ name: 'orders-dead' });
     const changes = {
       'errors.deadletterqueue.topic.name': 'orders-dead',
       'share.auto.offset.reset': 'earliest',
     };
     await admin.alterConfigs([{ resource: { type: 'group', name: 'packers' }, changes }]);
-    await admin.close();
     const consumed = await cli(['consume', 'orders', '-q', 'packers', '-f', '%v ', '-n', '4']);
     expect(consumed).to.include({ code: 0, stdout: 'v0 v1 v2 v3 ', stderr: '' });
     const queue = new QueueConsumer({ brokers, groupId: 'packers', topics: ['orders'] });
@@ -103,10 +113,10 @@ describe('tidemark group and consume -g', function () {
       if (job.record.offset === 9) break;
     }
     await queue.close();
+    // The broker writes the dead letter in the background, and only then finishes the record.
+    await startsAt('packers', 10);
     type Row = Readonly<Record<string, unknown>>;
-    let letters: readonly Row[] = [];
-    // The broker writes dead letters in the background.
-    while (letters.length === 0) letters = await json<readonly Row[]>(['dlq', 'list', 'packers']);
+    const letters = await json<readonly Row[]>(['dlq', 'list', 'packers']);
     expect(letters).to.have.length(1);
     expect(letters[0]).to.include({
       ...{ origin: 'orders:0:4', deliveryCount: 1 },
@@ -139,7 +149,11 @@ describe('tidemark group and consume -g', function () {
       groupId: 'latecomers',
       topics: ['orders'],
     });
-    await worker.run(() => undefined, { signal: AbortSignal.timeout(1_000) });
+    const stop = new AbortController();
+    await Promise.all([
+      worker.run(() => undefined, { signal: stop.signal }),
+      startsAt('latecomers', 10).finally(() => stop.abort()),
+    ]);
     await worker.close();
     const seek = ['group', 'seek', 'latecomers', '--topic', 'orders:0', '--to', '3'];
     expect((await cli(seek)).stdout).to.match(/^orders +0 +10 +3 +-7$/m);
@@ -166,7 +180,6 @@ describe('tidemark group and consume -g', function () {
     const brokers = [server.address];
     const config = { 'auto.offset.reset': 'earliest', 'session.timeout.ms': 40_000 } as const;
     const consumer = new Consumer({ brokers, groupId: 'nameless', config });
-    const admin = new Admin({ brokers });
     try {
       consumer.subscribe(['orders']);
       await consumer.poll({ timeoutMs: 20_000 });
@@ -174,7 +187,6 @@ describe('tidemark group and consume -g', function () {
       expect(member!.memberId).to.match(/^consumer-[\da-f]{8}-/);
       expect(member!.sessionRemainingMs).to.be.within(1, 40_000);
     } finally {
-      await admin.close();
       await consumer.close();
     }
   });

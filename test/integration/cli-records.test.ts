@@ -4,7 +4,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startCommand, startServer, type RunningCommand, type ServerProcess } from './start-server.ts';
+import {
+  runCommand,
+  startCommand,
+  startServer,
+  type RunningCommand,
+  type ServerProcess,
+} from './start-server.ts';
 
 describe('tidemark produce and consume', function () {
   this.timeout(180_000);
@@ -260,7 +266,8 @@ describe('tidemark produce and consume', function () {
       '--brokers',
       server.address,
     ]);
-    await cli(['produce', 'future'], 'two\nthree\nfour\n');
+    // Also a new process, so that the consumer has time to begin waiting.
+    await runCommand(['produce', 'future', '--brokers', server.address], { input: 'two\nthree\nfour\n' });
     expect(await waiting.result).to.include({ code: 0, stdout: '3 three\n' });
   });
 

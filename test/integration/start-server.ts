@@ -5,6 +5,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
 export { cleanEnvironment };
@@ -34,9 +36,9 @@ export class ServerProcess extends Server {
     });
   }
 
-  /** Runs `tidemark ARGS --brokers ...`. */
+  /** Runs `tidemark ARGS --brokers ...` in this process. */
   cli(args: readonly string[], input?: string | Uint8Array): Promise<CommandResult> {
-    return runCommand([...args, '--brokers', this.address], input === undefined ? {} : { input });
+    return runInProcess([...args, '--brokers', this.address], input);
   }
 }
 
@@ -101,4 +103,19 @@ export function startCommand(
 
 export function runCommand(...parameters: Parameters<typeof startCommand>): Promise<CommandResult> {
   return startCommand(...parameters).result;
+}
+
+/** Like `runCommand`, but without the cost of a process. Not for commands that need signals, real pipes, or a process of their own. */
+async function runInProcess(
+  args: readonly string[],
+  input: string | Uint8Array = '',
+): Promise<CommandResult> {
+  const { Interruption, runCommandLine } = await import('@tidemark/cli');
+  const stdin = Readable.from([Buffer.from(input)], { objectMode: false });
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const [out, errors] = [text(stdout), text(stderr)];
+  const code = await runCommandLine(args, { stdin, stdout, stderr, environment: {} }, new Interruption());
+  stdout.end();
+  stderr.end();
+  return { code, stdout: await out, stderr: await errors };
 }

@@ -25,3 +25,4 @@ export * from './output/yaml.ts';
 export { freePorts } from '@tidemark/processes';
 export type { Host } from './program/command.ts';
 export { makeProgram } from './program/program.ts';
+export { runCommandLine } from './run-command-line.ts';

@@ -1,14 +1,11 @@
 #!/usr/bin/env node
-// The entry point of the `tidemark` command: handles signals, exit codes and error messages. To start quickly, each command loads its own
+// The entry point of the `tidemark` command: connects the command to the streams and signals of the process. To start quickly, each command loads its own
 // code only when it runs.
-import { isatty } from 'node:tty';
 import { setFlagsFromString } from 'node:v8';
-import { CommanderError } from 'commander';
-import picocolors from 'picocolors';
 import { write } from './command-context.ts';
-import { CommandFailure, exitCodes, toCommandFailure, type ExitCode } from './exit.ts';
+import { exitCodes } from './exit.ts';
 import { Interruption } from './interruption.ts';
-import { makeProgram } from './program/program.ts';
+import { runCommandLine } from './run-command-line.ts';
 
 // V8 counts buffers towards the heap size. The heap is small (about 14 MB of objects), so with the default settings every few MB of batches
 // trigger a full garbage collection, which takes a fifth of a busy server's CPU time. Letting the heap grow to four times its live size
@@ -18,8 +15,6 @@ setFlagsFromString('--heap-growing-percent=300');
 setFlagsFromString('--no-concurrent-array-buffer-sweeping');
 
 const SIGNAL_EXIT = { SIGINT: 130, SIGTERM: 143 } as const;
-
-let exitCode: number = exitCodes.ok;
 
 let streaming = false;
 const interruption = new Interruption(() => {
@@ -41,38 +36,12 @@ process.stderr.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
 });
 
-function report(error: unknown): ExitCode {
-  // Commander has already printed the message. Requested help is a success, but help because of a missing command is not.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
-  const failure = toCommandFailure(error);
-  // `stderr.isTTY` is undefined for a pipe. picocolors would then decide by itself and enable colors in CI.
-  const colors = picocolors.createColors(isatty(process.stderr.fd) && process.env['NO_COLOR'] === undefined);
-  let text = `${colors.red('error:')} ${failure.message}\n`;
-  if (failure.hint !== undefined) text += `${colors.cyan('next:')}  ${failure.hint}\n`;
-  if (process.env['TIDEMARK_DEBUG'] !== undefined || isUnforeseen(error)) {
-    text += `${error instanceof Error ? (error.stack ?? '') : ''}\n`;
-  }
-  process.stderr.write(text);
-  return failure.exitCode;
-}
-
-/** True for a bug, whose stack is printed: neither a CommandFailure nor a system error. */
-function isUnforeseen(error: unknown): boolean {
-  return !(error instanceof CommandFailure) && !(error instanceof Error && 'code' in error);
-}
-
-try {
-  const program = makeProgram({
-    io: { stdin: process.stdin, stdout: process.stdout, stderr: process.stderr, environment: process.env },
-    interruption,
-    setExitCode: (code) => {
-      exitCode = code;
-    },
-  });
-  await program.parseAsync(process.argv);
-} catch (error) {
-  exitCode = report(error);
-}
+const { stdin, stdout, stderr, env: environment } = process;
+const exitCode = await runCommandLine(
+  process.argv.slice(2),
+  { stdin, stdout, stderr, environment },
+  interruption,
+);
 // Wait until the output has been written, then exit even if connections or timers are still open.
 await write(process.stdout, '');
 process.exit(exitCode);
