@@ -15,14 +15,15 @@ export class CleanedSegment {
   readonly segment: Segment;
   readonly #context: LogContext;
   readonly #file: DiskFile;
-  readonly #buffer = new Uint8Array(WRITE_BYTES);
+  readonly #buffer: Uint8Array;
   #filled = 0;
   #position = 0;
 
-  private constructor(context: LogContext, segment: Segment, file: DiskFile) {
+  private constructor(context: LogContext, segment: Segment, file: DiskFile, bufferBytes: number) {
     this.#context = context;
     this.segment = segment;
     this.#file = file;
+    this.#buffer = new Uint8Array(bufferBytes);
   }
 
   /**
@@ -40,7 +41,8 @@ export class CleanedSegment {
       await file.close();
       throw error;
     }
-    return new CleanedSegment(context, segment, file);
+    const oldBytes = old.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    return new CleanedSegment(context, segment, file, Math.min(WRITE_BYTES, oldBytes));
   }
 
   /**
