@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { drawnBy, productionNodes, runSeed, type NodeFactory, type Regression } from '@tidemark/simulation';
+import { runProduction } from '../../src/cluster/production-run.ts';
 
 /** `SEED` and `SEEDS` select other seeds or more of them. `make sim` is faster. */
 const FIRST = Number(process.env['SEED'] ?? 1);
@@ -52,10 +53,8 @@ describe('a simulated cluster of production nodes', function () {
     const { seed, schedule, loads, note } = JSON.parse(
       readFileSync(new URL(name, REGRESSIONS), 'utf8'),
     ) as Regression;
-    // These take several times as long. `make sim-regressions` replays them.
-    if (loads.clients !== undefined || loads.kafka !== undefined) continue;
     it(`passes the regression ${name}: ${note}`, async () => {
-      const { violation } = await runSeed({ seed, schedule, loads, factory: productionNodes(seed, loads) });
+      const { violation } = await runProduction({ seed, schedule, loads });
       expect(violation).to.equal(undefined);
     });
   }
