@@ -1,9 +1,8 @@
-// Runs all tests in three processes, because each uses only one core: those on a simulated clock, those that run commands, and the others with
-// real servers and time. The output of the first two follows when the last is done. The last lines name the slow and the failed tests, because
-// a log may be cut, and have the sum: `N passed, N failed`.
+// Runs the tests in parts, each in a Mocha process, and prints the output of a part when it is done. The last lines name the slow and the failed
+// tests, because a log may be cut, and have the sum: `N passed, N failed`.
 //
 //   node packages/tooling/run-tests.js PATTERN...
-//   node packages/tooling/run-tests.js --fast       only the tests on a simulated clock, without the exhaustive ones, in two processes
+//   node packages/tooling/run-tests.js --fast       only the tests on a simulated clock, without the exhaustive ones
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { build } from 'esbuild';
@@ -20,25 +19,41 @@ const EXHAUSTIVE = [
   'packages/simulation/test/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
 ];
 const STORAGE = 'packages/{log,runtime}/test/**/*.test.ts';
-const COMMANDS = [
-  'packages/cli/test/**/*.test.ts',
-  'test/integration/{cli-*,dev-cluster,packages,queue-concepts,tasks}.test.ts',
+/** The longest part comes first, so that the processes end at about the same time. A file belongs to the first part that matches it. */
+const SIMULATED_PARTS = [
+  'packages/simulation/test/cluster/**/*.test.ts',
+  'packages/log/test/**/*.test.ts',
+  'packages/{runtime,simulation}/test/**/*.test.ts',
+  'packages/{controller,replication}/test/**/*.test.ts',
+  SIMULATED,
 ];
+/** The same for tests in real time. The files that no part matches are the last part. */
+const REAL_TIME_PARTS = [
+  'test/integration/{cli-*,dev-cluster,packages,queue-concepts,tasks}.test.ts',
+  'test/integration/cluster-*.test.ts',
+  'test/integration/**/*.test.ts',
+  'packages/broker/test/**/*.test.ts',
+  'packages/kafka/test/**/*.test.ts',
+];
+/** Most objects of a simulation are short-lived. A larger young generation halves the cost of garbage collection. */
+const SIMULATED_OPTIONS = ['--node-option=max-semi-space-size=64', '--timeout', '120000'];
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/gm;
 const NAMED = /^(?:SLOW|FAILED) .*$/gm;
 
-/** @param {readonly string[]} args @param {(text: string) => void} onText */
-async function mocha(args, onText) {
+const write = (/** @type {string} */ text) => void process.stdout.write(text);
+
+/** @param {readonly string[]} args */
+async function mocha(args) {
   const child = spawn('node_modules/.bin/mocha', args, { stdio: ['ignore', 'pipe', 'pipe'] });
   let text = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8');
     stream.on('data', (/** @type {string} */ part) => {
       text += part;
-      onText(part);
     });
   }
   const [code] = await once(child, 'close');
+  write(text);
   const counts = [...text.matchAll(COUNTS)]
     .at(-1)
     ?.slice(1)
@@ -68,29 +83,41 @@ async function bundleCommand() {
   process.env['TIDEMARK_COMMAND'] = 'packages/cli/dist/bundle/main.js';
 }
 
-const write = (/** @type {string} */ text) => void process.stdout.write(text);
-const silent = () => undefined;
 const ignoring = (/** @type {readonly string[]} */ patterns) =>
   patterns.flatMap((each) => ['--ignore', each]);
 
 function fastTests() {
   return Promise.all([
-    mocha([...ignoring(EXHAUSTIVE), STORAGE], write),
-    mocha([...ignoring([...EXHAUSTIVE, STORAGE]), SIMULATED], silent),
+    mocha([...SIMULATED_OPTIONS, ...ignoring(EXHAUSTIVE), STORAGE]),
+    mocha([...SIMULATED_OPTIONS, ...ignoring([...EXHAUSTIVE, STORAGE]), SIMULATED]),
   ]);
 }
 
+/**
+ * Tests in real time wait for about half of the time, so two of them and one simulation fill two cores. With more processes their timeouts
+ * would expire.
+ */
 async function allTests() {
   await bundleCommand();
-  return Promise.all([
-    mocha([...ignoring([SIMULATED, ...COMMANDS]), ...process.argv.slice(2)], write),
-    mocha(COMMANDS, silent),
-    mocha(['--timeout', '120000', SIMULATED], silent),
+  const simulated = SIMULATED_PARTS.map((part, at) => [
+    ...SIMULATED_OPTIONS,
+    ...ignoring(SIMULATED_PARTS.slice(0, at)),
+    part,
   ]);
+  const realTime = [
+    ...REAL_TIME_PARTS.map((part, at) => [...ignoring(REAL_TIME_PARTS.slice(0, at)), part]),
+    [...ignoring([SIMULATED, ...REAL_TIME_PARTS]), ...process.argv.slice(2)],
+  ];
+  const work = async (/** @type {string[][][]} */ ...queues) => {
+    const runs = [];
+    for (const queue of queues) while (queue.length > 0) runs.push(await mocha(queue.shift()));
+    return runs;
+  };
+  const runs = await Promise.all([work(realTime, simulated), work(realTime), work(simulated, realTime)]);
+  return runs.flat();
 }
 
 const runs = await (process.argv[2] === '--fast' ? fastTests() : allTests());
-for (const { text } of runs.slice(1)) write(text);
 const [passed, failed, skipped] = [0, 1, 2].map((at) =>
   runs.reduce((sum, { counts }) => sum + (counts?.[at] ?? 0), 0),
 );
