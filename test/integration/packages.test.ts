@@ -128,7 +128,8 @@ export const start: () => Promise<TestCluster> = () => startCluster({ brokers: 3
     const files = wrong.map((_, at) => `wrong-${at}.mts`);
     await project.write(
       'tsconfig.wrong.json',
-      JSON.stringify({ compilerOptions: { ...COMPILER_OPTIONS, noEmit: true }, files }),
+      // The previous test has checked the declarations.
+      JSON.stringify({ compilerOptions: { ...COMPILER_OPTIONS, skipLibCheck: true, noEmit: true }, files }),
     );
     const failure = await project.run(process.execPath, [TSC, '-p', 'tsconfig.wrong.json']).then(
       () => '',

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, HASTY } from './cluster.ts';
 import { ROOT } from './installed-project.ts';
+import { CLI } from './start-server.ts';
 
 const PAGE = join(ROOT, 'docs/tasks.md');
 const BLOCK = /^```console\n\$ (.*)\n([^]*?)^```$/gm;
-const MAIN = join(ROOT, 'packages/cli/dist/main.js');
 const TASKS = 20;
 
 const ORDERS = Array.from({ length: 30 }, (_, at) => {
@@ -78,7 +78,7 @@ describe('docs/tasks.md', function () {
 
   /** Returns the output as shown in a terminal, including stderr. */
   async function run(command: string): Promise<string> {
-    const script = `set -eo pipefail; tidemark() { "${process.execPath}" "${MAIN}" "$@"; }; { ${command}; } 2>&1`;
+    const script = `set -eo pipefail; tidemark() { "${process.execPath}" "${CLI}" "$@"; }; { ${command}; } 2>&1`;
     const env = { ...process.env, TIDEMARK_BROKERS: cluster.addresses().join(',') };
     return new Promise((resolve, reject) => {
       execFile('bash', ['-c', script], { cwd: folder, env, timeout: 60_000 }, (error, stdout) => {

@@ -165,6 +165,8 @@ async function check({ values, start, end }: Promised, log: PartitionLog, where:
     const record = found.get(offset);
     // Records at even offsets may have been removed by compaction.
     if (record === undefined && offset % 2 === 0 && offset < HIGH_WATERMARK) continue;
+    // An assertion for every record would be slow.
+    if (record === text) continue;
     expect(record, `${where}: offset ${offset} of ${start} to ${end}`).to.equal(text);
   }
   expect(await hiddenRecords(log), `${where}: skipped by searches`).to.deep.equal([]);

@@ -381,7 +381,7 @@ export class ShareModel {
     let end = startOffset;
     for (const batch of this.#stored.batches) {
       const { firstOffset, lastOffset, state, deliveryCount, death, acknowledgedPriority = Infinity } = batch;
-      expect(firstOffset).least(end);
+      if (firstOffset < end) throw new Error(`the batch at ${firstOffset} overlaps the one before it`);
       end = lastOffset + 1;
       const text =
         state === 'available' ? `available ${deliveryCount}` : death === undefined ? state : 'dead';
@@ -394,12 +394,13 @@ export class ShareModel {
       if (at < startOffset) {
         if (expected !== 'acknowledged' && expected !== 'archived') throw new Error(`record ${at} is lost`);
         this.#records.delete(at);
-      } else if (this.#rules.hasPriorities && !this.#isPresent(at)) {
-        // A gap can be part of any batch that was never delivered.
-        expect(stored.get(at) ?? 'available 0').oneOf(['available 0', expected]);
-      } else if ((stored.get(at) ?? 'available 0') !== expected) {
-        throw new Error(`record ${at} is ${expected}, but is stored as ${stored.get(at)}`);
+        continue;
       }
+      const found = stored.get(at) ?? 'available 0';
+      if (found === expected) continue;
+      // A gap can be part of any batch that was never delivered.
+      if (found === 'available 0' && this.#rules.hasPriorities && !this.#isPresent(at)) continue;
+      throw new Error(`record ${at} is ${expected}, but is stored as ${stored.get(at)}`);
     }
   }
 }

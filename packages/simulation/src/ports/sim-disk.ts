@@ -354,7 +354,8 @@ export class SimDisk implements Disk {
         onDone?.();
         resolve(result);
       };
-      if (clock === undefined) queueMicrotask(happen);
+      // Node's `queueMicrotask` has the same order, but creates an async resource for each call.
+      if (clock === undefined) void Promise.resolve().then(happen);
       else clock.after(latencyMs(operation, bytes, this.#prng), happen);
     });
   }
