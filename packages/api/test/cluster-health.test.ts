@@ -107,6 +107,15 @@ describe('cluster health', () => {
     expect(found[1]?.command).to.equal('tidemark partition explain orders:0');
   });
 
+  it('lists a damaged replica, although all replicas are in sync', () => {
+    const image = imageOf({ ...allUp, topics: { orders: [{ replicas: [1, 2], isr: [1, 2], leader: 1 }] } });
+    const topicId = image.topicByName('orders')!.id;
+    const damaged = [{ topicId, partition: 0 as PartitionIndex, brokerId: 1 as BrokerId, cause: 'offset 5' }];
+    const found = healthReasons({ self: replica(1), image, quorum: calm, config, damaged });
+    expect(whats(found)).to.deep.equal(['warning damaged-replicas']);
+    expect(found[0]?.detail).to.equal('1 replica with a damaged batch: orders-0 on broker 1 (offset 5)');
+  });
+
   it('uses min.insync.replicas of the topic if it is set', () => {
     const story = {
       ...allUp,

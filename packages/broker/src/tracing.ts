@@ -171,6 +171,7 @@ export class Tracing {
     return {
       staged: (stage, durationMs) => metrics.staged(stage, durationMs),
       isrChanged: (change) => metrics.isrChanged(change),
+      damageFound: () => metrics.damageFound(),
       followed: (partition, leader, bytes, durationMs) => {
         metrics.followed(partition, leader, bytes, durationMs);
         this.#followed(partition, leader, bytes, durationMs);

@@ -121,6 +121,7 @@ describe('follower tracing', () => {
     const observer = new Tracing(() => collector, new NodeClock()).beside({
       staged: () => undefined,
       isrChanged: () => undefined,
+      damageFound: () => undefined,
       followed: (...told1) => void told.push(told1),
     });
     observer.followed('orders-0', 2 as never, 100, 5);

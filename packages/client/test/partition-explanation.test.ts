@@ -28,6 +28,7 @@ const described = (
     lag: 0,
     sizeBytes: 1,
     segmentCount: 1,
+    damage: '',
     flushedOffset: end,
     leaderEpoch: 5,
     leaderEpochs: [{ leaderEpoch: 5, startOffset: 0 }],
@@ -359,6 +360,15 @@ describe('partition explanation', () => {
     expect(textOf(told.next)).to.contain(
       'Broker 1 could not open the log. If its disk is full, free up space.',
     );
+  });
+
+  it('replica with a damaged batch: writable, with the state of the repair', () => {
+    const standing = { role: 'follower', leaderId: 1, state: 'fetching' } as const;
+    const damaged = described(2, 100, { standing, damage: 'Offset 5 cannot be read.' });
+    const told = explain({ answers: [leads(100, 100, []), damaged, follows(3, 100)] });
+    expect(told.state).to.equal('damaged');
+    expect(told.replicas[1]!.note).to.equal('has a damaged batch');
+    expect(textOf(told.next)).to.contain('Check the disk of broker 2. Offset 5 cannot be read.');
   });
 
   it('in-sync replica missing on its broker: may lose records', () => {

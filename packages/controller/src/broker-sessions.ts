@@ -35,9 +35,15 @@ interface Session {
   readonly refusedSinceMs?: number;
 }
 
-/** A replica that its broker cannot open. */
+/** A replica that its broker cannot open, or that has a damaged batch. */
 export interface ReportedReplica extends OfflineReplica {
   readonly brokerId: BrokerId;
+}
+
+interface ReplicaReport {
+  readonly epoch: BrokerEpoch;
+  readonly offline: readonly OfflineReplica[];
+  readonly damaged: readonly OfflineReplica[];
 }
 
 export class BrokerSessions implements SessionsView {
@@ -46,10 +52,7 @@ export class BrokerSessions implements SessionsView {
   readonly #isReachable: SessionsView['isReachable'];
   readonly #sessions = new Map<BrokerId, Session>();
   #offlineReports = 0;
-  readonly #offline = new Map<
-    BrokerId,
-    { readonly epoch: BrokerEpoch; readonly replicas: readonly OfflineReplica[] }
-  >();
+  readonly #reports = new Map<BrokerId, ReplicaReport>();
 
   /**
    * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
@@ -89,18 +92,32 @@ export class BrokerSessions implements SessionsView {
   }
 
   /** Replaces the broker's previous report. */
-  reportOffline(id: BrokerId, epoch: BrokerEpoch, replicas: readonly OfflineReplica[]): void {
+  reportOffline(
+    id: BrokerId,
+    epoch: BrokerEpoch,
+    offline: readonly OfflineReplica[],
+    damaged: readonly OfflineReplica[] = [],
+  ): void {
     this.#offlineReports += 1;
-    if (replicas.length === 0) this.#offline.delete(id);
-    else this.#offline.set(id, { epoch, replicas });
+    if (offline.length + damaged.length === 0) this.#reports.delete(id);
+    else this.#reports.set(id, { epoch, offline, damaged });
   }
 
   /** Replicas that the brokers' current incarnations have reported as offline to this controller. */
   offlineReplicas(image: MetadataImage): readonly ReportedReplica[] {
+    return this.#reported(image, 'offline');
+  }
+
+  /** The same for open replicas with a damaged batch. */
+  damagedReplicas(image: MetadataImage): readonly ReportedReplica[] {
+    return this.#reported(image, 'damaged');
+  }
+
+  #reported(image: MetadataImage, kind: 'offline' | 'damaged'): readonly ReportedReplica[] {
     const found: ReportedReplica[] = [];
-    for (const [brokerId, { epoch, replicas }] of this.#offline) {
-      if (image.broker(brokerId)?.epoch !== epoch) continue;
-      for (const replica of replicas) {
+    for (const [brokerId, report] of this.#reports) {
+      if (image.broker(brokerId)?.epoch !== report.epoch) continue;
+      for (const replica of report[kind]) {
         const partition = image.topicById(replica.topicId)?.partitions[replica.partition];
         if (partition?.replicas.includes(brokerId) === true) found.push({ ...replica, brokerId });
       }
@@ -181,7 +198,7 @@ export class BrokerSessions implements SessionsView {
   reset(image: MetadataImage, nowMs: number, known: KnownOfBrokers = {}): void {
     const { self, refusals, before } = known;
     this.#sessions.clear();
-    this.#offline.clear();
+    this.#reports.clear();
     this.#offlineReports += 1;
     for (const { id, epoch, fenced } of image.brokers()) {
       if (fenced) continue;

@@ -9,6 +9,7 @@ import {
   integer,
   listOf,
   MalformedRecord,
+  nullable,
   struct,
   text,
   uuid,
@@ -45,6 +46,10 @@ export const partitionId = { topicId: uuid<TopicId>(), partition: int32<Partitio
 /** `cause`: why the replica cannot be opened, for operators. */
 export const offlineReplica = struct({ ...partitionId, cause: text });
 export type OfflineReplica = TypeOf<typeof offlineReplica>;
+
+/** An open replica with a damaged batch. `source`: a broker whose replica is intact, if the damaged one should be copied again now. */
+export const damagedReplica = struct({ ...partitionId, cause: text, source: nullable(int32<BrokerId>()) });
+export type DamagedReplica = TypeOf<typeof damagedReplica>;
 
 /** Address of one of a node's listeners. */
 export const endpoint = struct({ name: text, host: text, port: integer(65535) });

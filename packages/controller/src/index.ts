@@ -29,7 +29,7 @@ export {
   type PartitionChangeRecord,
 } from './metadata-record.ts';
 export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './fields.ts';
-export type { OfflineReplica } from './fields.ts';
+export type { DamagedReplica, OfflineReplica } from './fields.ts';
 export type { PartitionImage } from './partition-image.ts';
 export { recoveredImage } from './recovered-image.ts';
 export * from './image-builder.ts';

@@ -20,6 +20,8 @@ export const formatLevels = {
   purgeCheck: 2,
   /** The metadata records that remember the names of deleted topics. */
   deletedTopics: 2,
+  /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
+  replicaRepair: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

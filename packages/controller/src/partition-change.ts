@@ -20,6 +20,8 @@ export interface WantedChange {
   readonly unclean?: BrokerId;
   /** A replica that has lost all records because its disk was replaced. Any other replica has at least as many. */
   readonly emptied?: BrokerId | undefined;
+  /** Begins a new leader epoch even if the leader stays, so that it forgets the progress of its followers. */
+  readonly newEpoch?: boolean;
   /** The leader has updated the ISR after its election; see LeaderRecoveryState. */
   readonly recovered?: boolean;
   /**
@@ -84,7 +86,7 @@ export function changePartition(
     isr: unlessSame(target.isr, before.isr),
     // Setting the leader increments its epoch. This is also necessary when replicas are removed, to distinguish their fetches from those
     // of current members.
-    leader: leader !== before.leader || isRemoving ? leader : undefined,
+    leader: leader !== before.leader || isRemoving || wanted.newEpoch === true ? leader : undefined,
     elr: unlessSame(target.elr, before.elr),
     lastKnownElr: unlessSame(lastKnownElr, before.lastKnownElr),
     leaderRecoveryState: recovery === before.leaderRecoveryState ? undefined : recovery,

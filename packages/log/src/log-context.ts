@@ -1,4 +1,4 @@
-// State shared by the parts of a log: the context of its folder and the state of one partition. Contract: each field of `LogState` has a
+// State shared by the parts of a log: the context of its folder and the state of one partition. Contract: each offset of `LogState` has a
 // single writer. logStart <= flushed <= written <= next, where written is the log end offset for readers and next is the offset of the next
 // append.
 
@@ -80,6 +80,14 @@ export interface LogContext {
   setLogStart(name: string, offset: number): void;
 }
 
+/** A batch that failed its checks in two reads from the disk. */
+export interface LogDamage {
+  /** A read of this offset fails. */
+  readonly offset: number;
+  /** Names the file, the position and the fault. */
+  readonly message: string;
+}
+
 export interface LogState {
   readonly name: string;
   readonly directory: string;
@@ -96,6 +104,10 @@ export interface LogState {
   readonly manifest: ManifestFile;
   readonly tail: TailCache;
   readonly purges: Purges;
+  /** The first damage that the reader has found. */
+  damage: LogDamage | undefined;
+  /** A scan other than the reader's has found an invalid batch, and the log was not verified since. */
+  isDamageSuspected: boolean;
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
   truncations: number;
   /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */

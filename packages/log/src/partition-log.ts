@@ -23,7 +23,7 @@ import { firstGap, Purges } from './compaction/purges.ts';
 import { CommitLoop } from './append/commit-loop.ts';
 import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
 import { storageError } from './disk/disk-failure.ts';
-import { closedLog, type LogContext, type LogState } from './log-context.ts';
+import { closedLog, type LogContext, type LogDamage, type LogState } from './log-context.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
 import { LogFiles } from './log-files.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
@@ -105,6 +105,8 @@ export class PartitionLog {
       ...log,
       ...ends,
       purges: new Purges(endOffset),
+      damage: undefined,
+      isDamageSuspected: report.damagedBatches > 0,
       durableStartOffset: logStartOffset,
       truncations: 0,
       cutting: undefined,
@@ -256,6 +258,26 @@ export class PartitionLog {
    */
   readCommitted(offset: Offset, options: ReadOptions): CommittedResult | Promise<CommittedResult> {
     return this.#committedReader.read(offset, options);
+  }
+
+  /** A damaged batch that a read has found, until `recheckDamage` can read it. It is not stored: the next read finds it again. */
+  get damage(): LogDamage | undefined {
+    return this.#state.damage;
+  }
+
+  /** Whether recovery, the cleaner or a lookup has found an invalid batch. `verify` decides whether readers are affected. */
+  get isDamageSuspected(): boolean {
+    return this.#state.isDamageSuspected;
+  }
+
+  /** Reads the whole log from the disk, 1 MiB at a time. Resolves with the first error of `read`, if there is one. */
+  verify(): Promise<Failure | undefined> {
+    return this.#reader.verify();
+  }
+
+  /** Clears `damage` if its batch was removed or restored. */
+  recheckDamage(): Promise<void> {
+    return this.#reader.recheckDamage();
   }
 
   /**

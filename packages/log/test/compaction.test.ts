@@ -391,6 +391,7 @@ describe('compaction', () => {
     await file.close();
     expect(await world.folder.cleanNext(10_000)).to.include({ type: 'uncleanable', name: NAME });
     expect(world.folder.uncleanable.get(NAME)).to.include({ error: 'CORRUPT_MESSAGE' });
+    expect(log.isDamageSuspected).to.equal(true);
     expect(await world.folder.cleanNext(10_000)).to.equal(undefined);
     expect(world.offline).to.deep.equal([]);
     await world.folder.close();

@@ -221,7 +221,7 @@ export class ActiveController {
     } else if (command.type === 'registerBroker' && 'brokerEpoch' in response) {
       this.sessions.touch(command.brokerId, response.brokerEpoch as BrokerEpoch, nowMs);
     } else if (command.type === 'reportOfflineReplicas') {
-      this.sessions.reportOffline(command.brokerId, command.brokerEpoch, command.partitions);
+      this.sessions.reportOffline(command.brokerId, command.brokerEpoch, command.partitions, command.damaged);
     }
   }
 

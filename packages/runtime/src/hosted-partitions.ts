@@ -1,6 +1,6 @@
 // Follows the metadata image: opens the logs of the partitions assigned to this node, updates their settings, deletes the logs of deleted
 // or reassigned partitions, and looks up partitions for requests. Work on one directory runs sequentially, so that a topic that is deleted
-// and created again never uses the old topic's log. A log that has lost records is copied again once other replicas have taken over.
+// and created again never uses the old topic's log. A log that is damaged or has lost records is copied again once other replicas have taken over.
 
 import {
   type BrokerId,
@@ -184,12 +184,34 @@ export class HostedPartitions {
         if (open !== undefined) this.#removeReplica(hosted, partition);
         continue;
       }
-      if (open instanceof Partition) open.update(partition, settings);
-      else if (open === undefined) this.#open(hosted, partition);
+      if (open instanceof Partition) {
+        if (this.#isRepairDue(open, partition)) this.#repair(hosted, open, partition);
+        else open.update(partition, settings);
+      } else if (open === undefined) this.#open(hosted, partition);
       else if (!(open instanceof Opening) && this.#damaged.has(open) && this.#isReplaceable(partition)) {
         this.#open(hosted, partition, open);
       }
     }
+  }
+
+  /**
+   * Whether a damaged replica can give up its log. It must not have fetched in the leader epoch of `image`. The leader could otherwise add it
+   * to the ISR on the basis of records that it no longer has.
+   */
+  #isRepairDue(open: Partition, image: PartitionImage): boolean {
+    if (image.leaderEpoch <= open.leaderEpoch || !this.#isReplaceable(image)) return false;
+    return open.repair.sourceIn(image.isr) !== undefined;
+  }
+
+  #repair(topic: HostedTopic, open: Partition, image: PartitionImage): void {
+    const { onError } = this.#options;
+    const { name } = open.log;
+    open.close(notLeading(image));
+    this.#step(name, async () => {
+      await open.log.close();
+      await this.#discard(topic, image.partition, `The log ${name} has a damaged batch.`);
+    }).catch((cause: unknown) => onError(cause, name));
+    this.#open(topic, image);
   }
 
   #open(topic: HostedTopic, image: PartitionImage, previous?: Failure): void {
@@ -249,7 +271,7 @@ export class HostedPartitions {
   }
 
   async #openOrReplace(topic: HostedTopic, index: PartitionIndex): Promise<PartitionLog> {
-    const { folder, onError } = this.#options;
+    const { folder } = this.#options;
     const name = partitionName(topic.name, index);
     // The directory is that of an earlier topic, which could not be removed because the disk was full, or it was copied here.
     const isOccupied = (folder.topicIdOf(name) ?? topic.id) !== topic.id;
@@ -257,16 +279,24 @@ export class HostedPartitions {
     try {
       return await folder.openPartition(name, topic.id, topic.settings.log);
     } catch (cause) {
-      const image = this.#partitionImage(topic.id, index);
-      if (!saysDataLost(cause) || image === undefined || !this.#isReplaceable(image)) throw cause;
-      onError(
-        new TidemarkError(cause.error, `${cause.detail} It is copied again from broker ${image.leader}.`),
-        name,
-      );
+      if (!saysDataLost(cause) || !(await this.#discard(topic, index, cause.detail))) throw cause;
     }
+    return folder.openPartition(name, topic.id, topic.settings.log);
+  }
+
+  /** Sets a closed log aside, so that the replica starts empty. Resolves with false, and does nothing, if the cluster counts on its records. */
+  async #discard(topic: HostedTopic, index: PartitionIndex, reason: string): Promise<boolean> {
+    const { folder, onError } = this.#options;
+    const name = partitionName(topic.name, index);
+    const image = this.#partitionImage(topic.id, index);
+    if (image === undefined || !this.#isReplaceable(image)) return false;
+    onError(
+      new TidemarkError('CORRUPT_MESSAGE', `${reason} It is copied again from broker ${image.leader}.`),
+      name,
+    );
     await folder.setAside(name);
     await folder.deletePartition(name);
-    return folder.openPartition(name, topic.id, topic.settings.log);
+    return true;
   }
 
   /**

@@ -46,6 +46,7 @@ export const requestKinds = {
   scheduledRecords: 15,
   supportedLevel: 30,
   diskHang: 37,
+  verifyReplica: 38,
   updateVoter: 40,
 } as const;
 
@@ -122,7 +123,7 @@ export function serveForwarded(requests: PeerRequests, answer: ForwardedHandler)
 }
 
 /** Rejects a request with an unreadable body. That is an error of the sender, not a bug in this process. */
-function readable<T>(what: string, read: () => T): T {
+export function readable<T>(what: string, read: () => T): T {
   try {
     return read();
   } catch (error) {

@@ -1,8 +1,9 @@
-// Reports replicas of this broker that are not open to the controller, so that other brokers take over and operators see the cause.
+// Reports replicas of this broker that are not open or are damaged to the controller, so that other brokers take over and operators see the cause.
 // Contract: reports once a second while another broker could take over a replica. Otherwise reports when the list changes, and every 10 s
-// for a new active controller. Sends an empty list when all replicas are open again.
+// for a new active controller. Sends an empty list when all replicas are healthy again.
 
 import type {
+  DamagedReplica,
   MetadataImage,
   OfflineReplica,
   ReportedOfflineReplicas,
@@ -10,12 +11,14 @@ import type {
 } from '@tidemark/controller';
 import { isFailure, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
 import type { Unopened } from './hosted-partitions.ts';
+import type { Partition } from './partition.ts';
 
 export interface OfflineReplicasOptions {
   readonly self: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
   readonly image: () => MetadataImage;
   readonly offline: () => Iterable<Unopened>;
+  readonly open: () => Iterable<Partition>;
   readonly requestTimeoutMs: number;
   readonly submit: (
     command: ReportOfflineReplicasCommand,
@@ -48,12 +51,17 @@ export class OfflineReplicas {
     this.#callsSinceTold += 1;
     if (this.#isAsking) return;
     const { partitions, isDue } = this.#offline();
-    const text = partitions.map(({ topicId, partition, cause }) => `${topicId}-${partition} ${cause}`).join();
-    const isRepeated = partitions.length > 0 && this.#callsSinceTold >= REPEAT_AFTER_CALLS;
-    if (!isDue && !isRepeated && text === this.#told) return;
+    const damaged = this.#damaged();
+    const isRepairDue = damaged.some(({ source }) => source !== null);
+    const text = [...partitions, ...damaged]
+      .map(({ topicId, partition, cause }) => `${topicId}-${partition} ${cause}`)
+      .join();
+    const isRepeated = text !== '' && this.#callsSinceTold >= REPEAT_AFTER_CALLS;
+    if (!isDue && !isRepairDue && !isRepeated && text === this.#told) return;
     this.#isAsking = true;
     const type = 'reportOfflineReplicas';
-    submit({ type, brokerId: self, brokerEpoch, partitions }, requestTimeoutMs)
+    const command = { type, brokerId: self, brokerEpoch, partitions } as const;
+    submit(damaged.length === 0 ? command : { ...command, damaged }, requestTimeoutMs)
       .then((answer) => {
         if (isFailure(answer)) return;
         this.#told = text;
@@ -63,6 +71,19 @@ export class OfflineReplicas {
       .finally(() => {
         this.#isAsking = false;
       });
+  }
+
+  #damaged(): readonly DamagedReplica[] {
+    if (!this.#options.image().allows('replicaRepair')) return [];
+    const damaged: DamagedReplica[] = [];
+    for (const { topicId, index, repair } of this.#options.open()) {
+      const cause = repair.status?.slice(0, MAX_CAUSE_CHARACTERS);
+      if (cause === undefined) continue;
+      const replica = { topicId, partition: index, cause, source: repair.source ?? null };
+      if (replica.source === null) damaged.push(replica);
+      else damaged.unshift(replica);
+    }
+    return damaged.slice(0, MAX_IN_ONE);
   }
 
   /** `isDue`: at least one of these replicas is in the ISR or ELR, and so is a replica on another active broker. */

@@ -87,7 +87,7 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
   const options = { maxBytes: range.maxBytes, upTo: endOffset, atLeastOne: range.atLeastOne };
   const answer = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
-    if (!read.ok) return fetchFailure(named, read, partition);
+    if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
     const { parts, sizeBytes, nextOffset } = read;
     const aborted = 'aborted' in read ? read.aborted : NONE_ABORTED;
     return { ...empty, parts, sizeBytes, nextOffset, aborted };

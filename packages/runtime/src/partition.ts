@@ -34,6 +34,7 @@ import type { PartitionWatcher, Watchable } from './fetch-purgatory.ts';
 import { FollowingReplica } from './replica/following-replica.ts';
 import { LeadingReplica } from './replica/leading-replica.ts';
 import type { ReplicaContext } from './replica/replica-context.ts';
+import { ReplicaRepair } from './replica/replica-repair.ts';
 import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
 import { StableBytes } from './stable-bytes.ts';
 import type { TopicSettings } from './topic-settings.ts';
@@ -65,6 +66,7 @@ export class Partition implements Watchable {
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
   readonly log: PartitionLog;
+  readonly repair: ReplicaRepair;
   readonly #context: ReplicaContext;
   readonly #leaderships: LeadershipListener;
   readonly #codecs: Codecs;
@@ -93,6 +95,13 @@ export class Partition implements Watchable {
     this.log = log;
     this.#settings = settings;
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
+    this.repair = new ReplicaRepair({
+      context,
+      topicId: topic.id,
+      log,
+      image: () => this.#image,
+      minInsyncReplicas: () => this.#leaderSettings.minInsyncReplicas,
+    });
     log.delayPurges(() => this.#purgeDelayMs);
     this.#change();
   }
@@ -319,6 +328,7 @@ export class Partition implements Watchable {
       flushedOffset: log.flushedOffset,
       sizeBytes: log.sizeBytes,
       segmentCount: log.segmentCount,
+      damage: this.repair.status,
       oldestTransactionMs: log.oldestTransaction?.lastTimestamp,
     };
   }

@@ -38,6 +38,7 @@ import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { committedWithin, ProducePath, type Production, type ScheduledListener } from './produce.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
+import type { PeerRequests } from './peer-requests.ts';
 import type { PeerChannel } from './peer-router.ts';
 import type {
   DeleteRecordsOutcome,
@@ -57,6 +58,7 @@ import type { ReplicaContext } from './replica/replica-context.ts';
 import { Leaderships } from './replica/leaderships.ts';
 import { ReplicaExchange } from './replica/replica-exchange.ts';
 import { ReplicaTicker } from './replica/replica-ticker.ts';
+import { ReplicaVerifier } from './replica/replica-verifier.ts';
 import { ReplicationQuota } from './replica/replication-quota.ts';
 import type { TopicSettings } from './topic-settings.ts';
 import { TransactionJoins } from './transaction-joins.ts';
@@ -110,6 +112,7 @@ export interface ReplicaManagerOptions {
   readonly clock: Clock;
   /** Channel for replication between brokers. This class is its only receiver. */
   readonly peers: PeerChannel;
+  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
   readonly replication: ReplicationSettings;
   /** Sends a command to the active controller. */
   readonly submit: <C extends AlterPartitionCommand | ReportOfflineReplicasCommand>(
@@ -191,15 +194,27 @@ export class ReplicaManager implements TransactionPartitions {
       find: (topicId, index, leaderEpoch) => this.#hosted.findLeading(topicId, index, leaderEpoch),
       onError,
     });
+    const verifier = new ReplicaVerifier({
+      clock,
+      requests: options.requests,
+      requestTimeoutMs,
+      findLog: (request) => {
+        const partition = this.#hosted.find({ ...request, topic: undefined });
+        return isFailure(partition) ? undefined : partition.log;
+      },
+      onError,
+    });
     const context: ReplicaContext = {
       self,
       brokerEpoch,
       clock,
       settings: replication,
       brokers: (id) => this.#hosted.image.broker(id),
+      image: () => this.#hosted.image,
       exchange: this.#exchange,
       proposals: this.#proposals,
       ticker: this.#ticker,
+      verifier,
       quotas: this.#quotas,
       isIsolated: () => this.isIsolated,
       doLeadersCheckPurges: () => this.#hosted.image.allows('purgeCheck'),
@@ -220,6 +235,7 @@ export class ReplicaManager implements TransactionPartitions {
       ...{ self, brokerEpoch, requestTimeoutMs, submit: options.submit, onError },
       image: () => this.#hosted.image,
       offline: () => this.#hosted.unopened(),
+      open: () => this.#hosted.all(),
     });
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.requestBudget = new ByteBudget(
@@ -283,7 +299,8 @@ export class ReplicaManager implements TransactionPartitions {
     }
     every(intervals.checkpointMs, 'checkpoint', () => this.#options.folder.checkpoint());
     every(intervals.highWatermarkMs, 'high watermark checkpoint', () => this.#saveHighWatermarks());
-    every(REPORT_OFFLINE_MS, 'checking for replicas that are not open', () => {
+    every(REPORT_OFFLINE_MS, 'checking for replicas that are damaged or not open', () => {
+      for (const { repair } of this.#hosted.all()) repair.check();
       this.#offline.report();
       return Promise.resolve();
     });

@@ -16,6 +16,8 @@ export interface ReplicaObserver {
   staged(stage: ProduceStage, durationMs: number): void;
   /** The ISR of a partition led by this broker changed. Called once the controller has committed the change. */
   isrChanged(change: IsrChange): void;
+  /** A replica on this broker has a damaged batch. Called once per replica until it is repaired. */
+  damageFound(): void;
   /** This follower has written data of a partition (`topic-index`) that it received from the leader. */
   followed(partition: string, leader: BrokerId, bytes: number, durationMs: number): void;
 }

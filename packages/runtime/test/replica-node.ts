@@ -162,6 +162,7 @@ export class ReplicaNode {
         peers: new PeerRouter((this.#joined = this.#network.join(self as number as NodeId))).channel(
           peerChannels.replica,
         ),
+        requests: { call: () => Promise.resolve(failure('NETWORK_EXCEPTION')), serve: () => undefined },
         replication: REPLICATION,
         submit: (command) => {
           this.submitted.push(command);

@@ -68,6 +68,12 @@ function addReplicaGauges(
   add('tidemark_leader_partitions', 'Number of partitions that this node leads.', [], () =>
     one(all().filter(({ isLeader }) => isLeader).length),
   );
+  add(
+    'tidemark_damaged_replicas',
+    'Number of replicas on this node with a damaged batch that is not repaired yet.',
+    [],
+    () => one(all().filter(({ damage }) => damage !== undefined).length),
+  );
   add('tidemark_log_size_bytes', 'Total size of the replicas on this node.', [], () =>
     one(all().reduce((sum, each) => sum + each.sizeBytes, 0)),
   );

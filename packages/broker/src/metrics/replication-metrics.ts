@@ -14,6 +14,7 @@ export class ReplicationMetrics implements ReplicaObserver {
   };
   readonly #followed = new LatencyHistogram();
   #followedBytes = 0;
+  #damages = 0;
   readonly #changes: Record<IsrChange, number> = { shrunk: 0, expanded: 0 };
 
   staged(stage: ProduceStage, durationMs: number): void {
@@ -22,6 +23,10 @@ export class ReplicationMetrics implements ReplicaObserver {
 
   isrChanged(change: IsrChange): void {
     this.#changes[change] += 1;
+  }
+
+  damageFound(): void {
+    this.#damages += 1;
   }
 
   followed(_partition: string, _leader: BrokerId, bytes: number, durationMs: number): void {
@@ -51,6 +56,11 @@ export class ReplicationMetrics implements ReplicaObserver {
       'tidemark_replicated_bytes_total',
       'Size of the batches that this node has written as a follower.',
       this.#followedBytes,
+    );
+    counter(
+      'tidemark_replica_damage_total',
+      'Number of times that a replica on this node was found to have a damaged batch.',
+      this.#damages,
     );
     counter(
       'tidemark_isr_shrinks_total',

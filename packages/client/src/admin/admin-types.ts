@@ -178,6 +178,8 @@ export interface ReplicaInfo extends TopicPartition {
   /** Leader epochs in the log and their start offsets, oldest first. */
   readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly startOffset: number }[];
   readonly standing: ReplicaStanding;
+  /** A damaged batch in the log and the state of its repair. Empty if none is known. */
+  readonly damage: string;
   readonly error?: TidemarkError | undefined;
 }
 

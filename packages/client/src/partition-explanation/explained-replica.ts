@@ -103,7 +103,8 @@ function noteOf(situation: PartitionSituation, answer: ReplicaAnswer, fenced: bo
   }
   if (answer.kind === 'unopened') notes.push(`log not opened: ${answer.cause}`);
   if (answer.kind === 'described') {
-    const { standing, isLeader } = answer.replica;
+    const { standing, isLeader, damage } = answer.replica;
+    if (damage !== '') notes.push('has a damaged batch');
     if (standing.role === 'leader' && standing.isolated) {
       notes.push('isolated: it has lost its connection to the controller and rejects writes');
     }

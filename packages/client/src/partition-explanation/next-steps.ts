@@ -42,6 +42,10 @@ export function nextSteps(
       );
     }
   }
+  for (const answer of situation.answers) {
+    if (answer.kind !== 'described' || answer.replica.damage === '') continue;
+    say(`Check the disk of broker ${answer.brokerId}. ${answer.replica.damage}`);
+  }
   const behind = replicas.filter(({ membership }) => membership !== 'in-sync');
   for (const replica of state === 'offline' ? [] : behind) stepFor(replica, say);
   if (state === 'under-min-isr') {

@@ -8,6 +8,8 @@ export type PartitionState =
   | 'under-min-isr'
   /** Enough replicas are in sync, but writes with acks=all fail anyway. See `writableAcksAll` for the reason. */
   | 'not-writable'
+  /** A replica has a damaged batch. */
+  | 'damaged'
   | 'at-min-isr'
   | 'under-replicated'
   | 'healthy';
@@ -26,6 +28,7 @@ export function partitionState(
   if (leaderId < 0 || isUnopened) return 'offline';
   if (isr.length < minimum) return 'under-min-isr';
   if (!isWritable) return 'not-writable';
+  if (answers.some((answer) => answer.kind === 'described' && answer.replica.damage !== '')) return 'damaged';
   if (isr.length === replicas.length) return 'healthy';
   return isr.length === minimum ? 'at-min-isr' : 'under-replicated';
 }

@@ -3,9 +3,12 @@
 //
 // A partition is changed only if another replica can then lead without data loss. Each change thus reduces the number of candidates, so
 // that brokers cannot pass a partition back and forth forever.
+//
+// An open replica with a damaged batch leaves in the same way, but only while an intact replica is in sync. It has fetched in the current
+// leader epoch, so the leader would add it to the ISR again while it replaces its log. The change therefore begins a new epoch.
 
 import { listOf, type BrokerId } from '@tidemark/core';
-import { brokerIncarnation, int32, offlineReplica, type LeaderId } from '../fields.ts';
+import { brokerIncarnation, damagedReplica, int32, offlineReplica, type LeaderId } from '../fields.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partition-change.ts';
 import { applyPartitionChange } from '../records/partition.ts';
@@ -24,16 +27,19 @@ export const reportOfflineReplicas = command({
   code: 21,
   /** Deleted partitions, and those without a replica on the broker, are ignored. */
   fields: { ...brokerIncarnation, partitions: listOf(offlineReplica) },
+  optional: { damaged: listOf(damagedReplica) },
+  fieldFormats: { damaged: 'replicaRepair' },
   /** Number of changed partitions. */
   response: { changed: int32() },
-  handle: ({ brokerId, brokerEpoch, partitions }, { image, config }) => {
+  handle: ({ brokerId, brokerEpoch, partitions, damaged = [] }, { image, config }) => {
     const broker = checkedBroker(image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
     const isActive = (id: BrokerId): boolean => id !== brokerId && image.isActive(id);
     const rules = new TopicRules(config, image, isActive);
     const records: PartitionChangeRecord[] = [];
     const seen = new Set<string>();
-    for (const { topicId, partition } of partitions) {
+    const leaving = [...partitions.map((each) => ({ ...each, source: undefined })), ...damaged];
+    for (const { topicId, partition, source } of leaving) {
       if (records.length >= MAX_CHANGED_PARTITIONS) break;
       const key = `${topicId}-${partition}`;
       const topic = image.topicById(topicId);
@@ -42,7 +48,10 @@ export const reportOfflineReplicas = command({
       seen.add(key);
       const holders: readonly LeaderId[] = [...before.isr, ...before.elr];
       if (!holders.includes(brokerId)) continue;
-      const wanted = { isr: before.isr.filter(isActive), unclean: brokerId };
+      const isr = before.isr.filter(isActive);
+      const isOpen = source !== undefined;
+      if (isOpen && (source === null || !isr.includes(source))) continue;
+      const wanted = { isr, unclean: brokerId, newEpoch: isOpen };
       const record = changePartition(topicId, before, wanted, { ...rules.of(topic), mayElectUnclean: false });
       if (record !== undefined && holders.includes(applyPartitionChange(before, record).leader)) {
         records.push(record);

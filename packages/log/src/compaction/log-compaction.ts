@@ -134,6 +134,7 @@ export class LogCompaction {
       return { type: 'postponed', name };
     }
     if (!(error instanceof TidemarkError)) throw error;
+    if (error.error === 'CORRUPT_MESSAGE') this.#state.isDamageSuspected = true;
     this.#uncleanable = failure(error.error, error.detail);
     this.#context.warn(`The log ${name} can no longer be compacted. ${error.detail}`, error);
     return { type: 'uncleanable', name, failure: this.#uncleanable };

@@ -3,6 +3,7 @@
 // transaction whose records were already read.
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
+import { saysDataLost } from '../disk/disk-failure.ts';
 import type { LogContext, LogState } from '../log-context.ts';
 import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
 import { findAborted } from '../transaction/aborted-search.ts';
@@ -59,6 +60,7 @@ export class CommittedReader {
     truncations: number,
     error: unknown,
   ): CommittedResult | Promise<CommittedResult> {
+    if (saysDataLost(error)) this.#state.isDamageSuspected = true;
     if (error instanceof TidemarkError) return failure(error.error, error.detail);
     if (!(error instanceof DiskError)) throw error;
     // The segment was removed or cleaned in the meantime.

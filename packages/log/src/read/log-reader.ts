@@ -1,6 +1,7 @@
 // Reads complete batches starting at an offset: synchronously from the tail cache, otherwise with one index lookup and one sequential read.
 // Contract: never splits a batch and never returns one that ends at or above the limit. Fails with CORRUPT_MESSAGE if the offsets, length
 // or CRC of a batch on disk are invalid. The CRC does not cover the base offset, so that is compared with the index and the adjacent batches.
+// A read that fails in this way is repeated once. If it fails again, the log counts as damaged.
 
 import { DiskError, failure, type DiskFile, type Failure, type Offset } from '@tidemark/core';
 import {
@@ -38,6 +39,7 @@ export type ReadResult = ReadBatches | Failure;
 
 /** Maximum number of extra bytes to read between the index entry and the requested batch. */
 const MAX_LEAD_BYTES = 64 * 1024;
+const VERIFY_BYTES = 1024 * 1024;
 
 export class LogReader {
   readonly #context: LogContext;
@@ -61,6 +63,36 @@ export class LogReader {
     return this.#readDisk(offset, limit, options);
   }
 
+  /** Reads all written batches from the disk, as a new follower would. Resolves with the first error. */
+  async verify(): Promise<Failure | undefined> {
+    const state = this.#state;
+    const endOffset = state.writtenOffset;
+    state.isDamageSuspected = false;
+    for (let offset = state.logStartOffset; offset < endOffset;) {
+      const read = await this.#readStored(offset, endOffset, VERIFY_BYTES);
+      if (offset < state.logStartOffset) offset = state.logStartOffset;
+      else if (!read.ok) return read;
+      else offset = read.sizeBytes === 0 ? endOffset : read.nextOffset;
+    }
+    return undefined;
+  }
+
+  /** Forgets the damage if its batch was removed or can be read again. */
+  async recheckDamage(): Promise<void> {
+    const { damage, writtenOffset } = this.#state;
+    if (damage === undefined) return;
+    const read = await this.#readStored(damage.offset, writtenOffset, 0);
+    if (read.ok || read.error === 'OFFSET_OUT_OF_RANGE') this.#state.damage = undefined;
+  }
+
+  /** Bypasses the tail cache. */
+  async #readStored(offset: number, endOffset: number, maxBytes: number): Promise<ReadResult> {
+    const limit = Math.min(endOffset, this.#state.writtenOffset) as Offset;
+    return (
+      this.#refusal(offset) ?? this.#readDisk(offset, limit, { maxBytes, upTo: limit, atLeastOne: true })
+    );
+  }
+
   #refusal(offset: number): Failure | undefined {
     const { logStartOffset, writtenOffset, name, isReleased } = this.#state;
     if (isReleased) return closedLog(name);
@@ -70,7 +102,12 @@ export class LogReader {
     return failure('OFFSET_OUT_OF_RANGE', message);
   }
 
-  async #readDisk(offset: number, limit: number, options: ReadOptions): Promise<ReadResult> {
+  async #readDisk(
+    offset: number,
+    limit: number,
+    options: ReadOptions,
+    isRepeated = false,
+  ): Promise<ReadResult> {
     const { segments, truncations, cutting } = this.#state;
     if (cutting !== undefined) {
       await cutting;
@@ -95,7 +132,12 @@ export class LogReader {
     // Retention or DeleteRecords may have removed the records during the read.
     const refused = this.#refusal(offset);
     if (refused !== undefined) return refused;
-    if (result !== 'passed') return result;
+    if (result !== 'passed') {
+      if (result.ok) return result;
+      if (!isRepeated) return this.#readDisk(offset, limit, options, true);
+      this.#state.damage ??= { offset, message: result.message };
+      return result;
+    }
     // Compaction has removed the rest of this segment, so the next batch is in a later one.
     if (endOffset >= limit) return answer([], 0, offset);
     const later = await this.read(endOffset, options);
@@ -172,7 +214,7 @@ function answer(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: num
   return { ok: true, parts, sizeBytes, nextOffset: nextOffset as Offset };
 }
 
-const OVERLAPS = 'its offsets follow a gap and overlap the later ones';
+const OVERLAPS = 'its offsets overlap the later ones';
 
 /** Whether there is a batch at `at` that begins at or below `offset`. The next batch may not be written yet. */
 function beginsBy(bytes: Uint8Array, at: number, offset: number): boolean {
@@ -186,7 +228,7 @@ class BatchWalk {
   readonly #checkCrc: boolean;
   #expected: number | undefined;
   #indexedLastOffset: number | undefined;
-  /** A batch after a gap that decides the result, and whose successor is not in the bytes. `end` is its end in the bytes. */
+  /** A batch that decides the result, and whose offsets must be compared with those of its successor. `end` is its end in the bytes. */
   unconfirmed: { readonly end: number; readonly lastOffset: number } | undefined;
   /** Current position in the bytes. */
   at = 0;
@@ -240,7 +282,8 @@ class BatchWalk {
       }
       const unconfirmed = followsGap && !hasSuccessor ? { end: this.at + size, lastOffset } : undefined;
       if (lastOffset >= this.#limit) {
-        if (isFirst) this.unconfirmed = unconfirmed;
+        // With a damaged last offset, the batch would stay above the limit and the reader would wait forever.
+        if (isFirst) this.unconfirmed = { end: this.at + size, lastOffset };
         break;
       }
       if (this.sizeBytes + size > this.#options.maxBytes && !(isFirst && this.#options.atLeastOne)) break;

@@ -212,6 +212,7 @@ export class TimeLookup {
         const step = scanner.next();
         if (step === 'end') return undefined;
         if (step === 'corrupt') {
+          this.#state.isDamageSuspected = true;
           const where = `${segment.path} at byte ${scanner.position}`;
           throw new TidemarkError('CORRUPT_MESSAGE', `The batch in ${where}: ${scanner.fault}.`);
         }

@@ -3216,6 +3216,7 @@ export interface ReplicaDescription {
   'leaderEpochs'?: (LeaderEpochStart)[];
   'leader'?: (LeaderStanding | null);
   'follower'?: (FollowerStanding | null);
+  'damage'?: (string);
 }
 
 export interface ReplicaDescriptionOutput {
@@ -3237,6 +3238,7 @@ export interface ReplicaDescriptionOutput {
   'leaderEpochs': (LeaderEpochStartOutput)[];
   'leader': (LeaderStandingOutput | null);
   'follower': (FollowerStandingOutput | null);
+  'damage': (string);
 }
 
 export interface RescheduleRecordsRequest {

@@ -164,6 +164,7 @@ export function replicaManager(
     ...{ self, clock, folder, metadata, codecs },
     brokerEpoch: epoch,
     peers: metadata.peerChannel(peerChannels.replica),
+    requests: metadata.peerRequests,
     submit: (command, timeoutMs) => metadata.submit(command, timeoutMs),
     isIsolated: () => lifecycle.isIsolated,
     readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),

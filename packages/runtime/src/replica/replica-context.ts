@@ -1,6 +1,7 @@
 // Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections to other brokers and the
 // controller. Created by the replica manager.
 
+import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
 import type { ReplicaObserver } from '../replica-observer.ts';
@@ -8,6 +9,7 @@ import type { IsrProposals } from './isr-proposals.ts';
 import type { ReplicaExchange } from './replica-exchange.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 import type { ReplicaTicker } from './replica-ticker.ts';
+import type { ReplicaVerifier } from './replica-verifier.ts';
 import type { ReplicationQuota } from './replication-quota.ts';
 
 /** Quotas shared by all throttled replicas of this broker (KIP-73). */
@@ -26,9 +28,11 @@ export interface ReplicaContext {
   readonly settings: ReplicationSettings;
   /** Looks up brokers in the current metadata. */
   readonly brokers: BrokerLookup;
+  readonly image: () => MetadataImage;
   readonly exchange: ReplicaExchange;
   readonly proposals: IsrProposals;
   readonly ticker: ReplicaTicker;
+  readonly verifier: ReplicaVerifier;
   readonly quotas: ReplicationQuotas;
   /** Whether the controller has not answered for a whole session timeout. */
   readonly isIsolated: () => boolean;

@@ -44,6 +44,7 @@ export const describeReplicas = defineRequest({
       flushedOffset: each.flushedOffset,
       leaderEpoch: each.leaderEpoch,
       leaderEpochs: each.leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset })),
+      damage: each.damage ?? '',
       ...standingOf(each),
     }));
     for (const unopened of context.replicas?.unopenedReplicas(wanted) ?? []) {

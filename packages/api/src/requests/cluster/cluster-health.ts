@@ -12,6 +12,7 @@ export type HealthProblem =
   | 'no-controller'
   | 'offline-partitions'
   | 'unopened-replicas'
+  | 'damaged-replicas'
   | 'under-min-isr-partitions'
   | 'under-replicated-partitions'
   | 'fenced-brokers'
@@ -35,6 +36,8 @@ export interface HealthInputs {
   readonly config: BrokerConfig;
   /** Replicas that brokers have reported as impossible to open. */
   readonly unopened?: readonly ReportedReplica[] | undefined;
+  /** Open replicas with a damaged batch. */
+  readonly damaged?: readonly ReportedReplica[] | undefined;
   /** Nodes that report a hanging disk. */
   readonly hanging?: readonly NodeId[] | undefined;
 }
@@ -149,9 +152,18 @@ function laggingReasons(quorum: QuorumStatus, self: ReplicaKey, silentMs: number
   ];
 }
 
-function partitionReasons({ image, config, unopened = [] }: HealthInputs): HealthReason[] {
+function partitionReasons({ image, config, unopened = [], damaged = [] }: HealthInputs): HealthReason[] {
   const { offline, underMinIsr, underReplicated } = partitionHealth(image, config, unopened);
-  const reasons = unopenedReasons(image, unopened);
+  const reasons = [
+    ...reportedReasons(image, unopened, 'cannot be opened', {
+      what: 'unopened-replicas',
+      remedy: 'fix the cause; after a full disk or missing permissions, no restart is needed',
+    }),
+    ...reportedReasons(image, damaged, 'with a damaged batch', {
+      what: 'damaged-replicas',
+      remedy: 'check the disk; a replica is copied again automatically if an intact one is in sync',
+    }),
+  ];
   const add = (
     found: PartitionCount,
     reason: Omit<HealthReason, 'detail' | 'command'>,
@@ -194,13 +206,18 @@ function partitionReasons({ image, config, unopened = [] }: HealthInputs): Healt
 }
 
 /** Gives the cause of only the first replica on each broker, because a cause such as a full disk usually applies to all of them. */
-function unopenedReasons(image: MetadataImage, unopened: readonly ReportedReplica[]): HealthReason[] {
+function reportedReasons(
+  image: MetadataImage,
+  replicas: readonly ReportedReplica[],
+  problem: string,
+  reason: Pick<HealthReason, 'what' | 'remedy'>,
+): HealthReason[] {
   const nameOf = ({ topicId, partition }: ReportedReplica): string =>
     partitionName(image.topicById(topicId)?.name ?? topicId, partition);
-  const [first] = unopened;
+  const [first] = replicas;
   if (first === undefined) return [];
-  const firstOfBroker = unopened.filter(
-    ({ brokerId }, at) => unopened.findIndex((each) => each.brokerId === brokerId) === at,
+  const firstOfBroker = replicas.filter(
+    ({ brokerId }, at) => replicas.findIndex((each) => each.brokerId === brokerId) === at,
   );
   const told = firstOfBroker
     .slice(0, MAX_NAMED)
@@ -208,9 +225,8 @@ function unopenedReasons(image: MetadataImage, unopened: readonly ReportedReplic
   return [
     {
       severity: 'warning',
-      what: 'unopened-replicas',
-      detail: `${counted(unopened.length, 'replica')} cannot be opened: ${named(told, unopened.length)}`,
-      remedy: 'fix the cause; after a full disk or missing permissions, no restart is needed',
+      ...reason,
+      detail: `${counted(replicas.length, 'replica')} ${problem}: ${named(told, replicas.length)}`,
       command: `tidemark partition explain ${image.topicById(first.topicId)?.name ?? ''}:${first.partition}`,
     },
   ];

@@ -28,8 +28,9 @@ export const describeClusterHealth = defineRequest({
     const { metadata, config } = context;
     const { self, image, quorum } = metadata;
     const unopened = leads(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
+    const damaged = leads(context) ? metadata.sessions?.damagedReplicas(image) : undefined;
     const hanging = context.disk?.hangingNodes;
-    const reasons = healthReasons({ self, image, quorum, config, unopened, hanging });
+    const reasons = healthReasons({ self, image, quorum, config, unopened, damaged, hanging });
     return {
       healthy: reasons.length === 0,
       reasons: reasons.map(({ severity, ...rest }) => ({
