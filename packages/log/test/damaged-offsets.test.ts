@@ -48,4 +48,21 @@ describe('a flipped bit in a base offset', () => {
       await file.close();
     });
   }
+
+  for (const isClean of [true, false]) {
+    it(`keeps the log closed if it is in the last batch, after a ${isClean ? 'shutdown' : 'crash'}`, async () => {
+      for (let count = 1; count <= 5; count++) {
+        const world = await openFolder();
+        const log = await openLog(world, smallSegments);
+        for (let left = count; left > 0; left--) await appended(log);
+        await (isClean ? world.folder.close() : world.folder.checkpoint());
+        const disk = world.disk.passOn({});
+        const file = await disk.open(`data/${NAME}/${'0'.repeat(20)}.log`, 'write');
+        await file.write([batchOf({ baseOffset: count + 15 })], (count - 1) * batchOf().length);
+        await file.close();
+        const opened = await openLog(await openFolder(disk), smallSegments).catch((error: unknown) => error);
+        expect(String(opened), `${count} batches`).to.contain('damaged base offset');
+      }
+    });
+  }
 });

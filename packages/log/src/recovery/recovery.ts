@@ -95,6 +95,7 @@ class Recovery {
   #truncatedBytes = 0;
   #removedSegments = 0;
   #damagedBatches = 0;
+  #lastGapOffset = Infinity;
   #fault = '';
 
   constructor(context: LogContext, options: RecoveryOptions) {
@@ -131,6 +132,7 @@ class Recovery {
       Math.max(start, endOffset),
       this.#fault || `its last segment is ${this.#segments.active.path}`,
     );
+    this.#checkLastBatch(endOffset);
     await this.#removeLeftovers(files);
     await this.#cutAfter(index, last);
     if (endOffset < start) {
@@ -258,6 +260,19 @@ class Recovery {
     throw lostData(name, `lacks the offsets from ${endOffset} to ${expected - 1}, which were synced: ${why}`);
   }
 
+  /**
+   * Throws if the base offset of the last batch was raised. No CRC covers it and no later batch contradicts it, so it looks like a gap left by
+   * compaction. But a batch ends at the flushed offset, unless that is the log start offset, and the cleaner keeps that batch.
+   */
+  #checkLastBatch(endOffset: number): void {
+    const [gap, flushed] = [this.#lastGapOffset, this.#flushedOffset];
+    if (gap >= flushed || endOffset <= flushed || flushed <= this.#logStartOffset) return;
+    throw lostData(
+      this.#options.name,
+      `has a batch with a damaged base offset: it follows offset ${gap - 1} and ends at ${endOffset - 1}, but the synced records end at ${flushed - 1}`,
+    );
+  }
+
   /** Removes incomplete and deleted files, and those of segments that are not part of the log. */
   async #removeLeftovers(files: readonly string[]): Promise<void> {
     const bases = new Set(this.#segments.all().map(({ baseOffset }) => baseOffset));
@@ -318,6 +333,7 @@ class Recovery {
       });
       endOffset = scan.endOffset;
       last = at;
+      if (scan.scannedBytes > 0) this.#lastGapOffset = scan.lastGapOffset;
       this.#scannedBytes += scan.scannedBytes;
       this.#damagedBatches += scan.damagedBatches;
       if (at + 1 < this.#segments.count) segment.finishTimeIndex();

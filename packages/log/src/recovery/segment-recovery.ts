@@ -24,6 +24,8 @@ import { readFully } from '../disk/write-fully.ts';
 export interface SegmentScan {
   /** The offset after the last valid batch. */
   endOffset: number;
+  /** Start of the gap between the last valid batch and the one before it; Infinity if there is none. */
+  lastGapOffset: number;
   scannedBytes: number;
   /** Number of bytes after the last valid batch. They are not truncated yet. */
   excessBytes: number;
@@ -78,6 +80,7 @@ export async function scanSegment(
     });
     const scan: SegmentScan = {
       endOffset: segment.baseOffset,
+      lastGapOffset: Infinity,
       scannedBytes: 0,
       excessBytes: 0,
       fault: '',
@@ -130,6 +133,9 @@ async function scanBatches(
       const aborted = replayProducer(producers, bytes, at, baseOffset, lastOffset);
       if (aborted !== undefined) segment.aborted.add(aborted);
     }
+    // The index has confirmed the offsets of the batch at which the scan begins.
+    const isIndexed = scan.scannedBytes === 0 && scanner.position > 0;
+    scan.lastGapOffset = baseOffset > scan.endOffset && !isIndexed ? scan.endOffset : Infinity;
     scan.endOffset = lastOffset + 1;
     scan.scannedBytes += scanner.sizeBytes;
   }
