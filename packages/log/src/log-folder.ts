@@ -432,10 +432,9 @@ export class LogFolder {
   }
 
   #removeLater(path: string, delayMs: number): void {
-    const { clock, disk } = this.#options;
-    const timer = clock.setTimer(delayMs, () => {
+    const timer = this.#options.clock.setTimer(delayMs, () => {
       this.#timers.delete(timer);
-      disk.removeTree(path).catch((error: unknown) => {
+      this.#directories.remove(path).catch((error: unknown) => {
         this.#context.warn(`${path} could not be removed. The next start retries it.`, error);
       });
     });

@@ -55,7 +55,7 @@ export class PartitionDirectories {
       if (deleted.some((each) => isRenamedFrom(each, name))) this.#checkpoints.forget(name);
     }
     await this.#saveCheckpoints();
-    for (const name of deleted) await this.#disk.removeTree(this.#pathOf(name));
+    for (const name of deleted) await this.remove(this.#pathOf(name));
   }
 
   has(name: string): boolean {
@@ -138,6 +138,17 @@ export class PartitionDirectories {
       );
     }
     return target;
+  }
+
+  /**
+   * Removes a directory that was renamed for deletion. If it is a symbolic link, `removeTree` removes only the link. The files of the log are
+   * therefore removed first. The target directory, and other files in it, were not created by this folder and stay.
+   */
+  async remove(path: string): Promise<void> {
+    for (const { name, kind } of await this.#disk.list(path)) {
+      if (kind === 'file' && isFileOfLog(name)) await this.#disk.removeFile(`${path}/${name}`);
+    }
+    await this.#disk.removeTree(path);
   }
 
   /** Removes the entries of a partition without a directory, so that it is new if it is opened again. */
