@@ -362,6 +362,15 @@ describe('partition explanation', () => {
     );
   });
 
+  it('last replica has lost records: accepting the loss is the last step, and only then', () => {
+    const stepsFor = (cause: string) =>
+      explain({ answers: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)] }).next;
+    expect(stepsFor('create the file orders-0/accept-data-loss').at(-1)?.command).to.equal(
+      'mkdir -p LOG_DIR/orders-0 && touch LOG_DIR/orders-0/accept-data-loss',
+    );
+    expect(textOf(stepsFor('the disk is full'))).not.to.contain('Accept the loss');
+  });
+
   it('replica with a damaged batch: writable, with the state of the repair', () => {
     const standing = { role: 'follower', leaderId: 1, state: 'fetching' } as const;
     const damaged = described(2, 100, { standing, damage: 'Offset 5 cannot be read.' });

@@ -10,6 +10,9 @@ export interface NextStep {
   readonly command: string;
 }
 
+/** A broker names this file in its error if the log has lost records. */
+const ACCEPT_LOSS_FILE = 'accept-data-loss';
+
 export function nextSteps(
   situation: PartitionSituation,
   replicas: readonly ExplainedReplica[],
@@ -32,7 +35,7 @@ export function nextSteps(
       'tidemark cluster info',
     );
   }
-  for (const { brokerId } of replicas.filter(({ role }) => role === 'unopened')) {
+  for (const { brokerId, note } of replicas.filter(({ role }) => role === 'unopened')) {
     say(
       `Broker ${brokerId} could not open the log. If its disk is full, free up space. Otherwise, check the file permissions, or restore lost files. The broker retries automatically; after any other repair, restart it.`,
     );
@@ -40,6 +43,13 @@ export function nextSteps(
       say(
         `Broker ${brokerId} remains the leader, because no other available replica is known to have all committed records. Start the brokers of the other in-sync or eligible replicas, if there are any.`,
       );
+      if (note.includes(ACCEPT_LOSS_FILE)) {
+        const directory = `LOG_DIR/${situation.topic}-${situation.partition}`;
+        say(
+          `Accept the loss only if neither another replica nor a backup has the records. Run this on broker ${brokerId}, with the value of log.dirs for LOG_DIR. The broker then serves the remaining records, and may use the offsets of lost ones again.`,
+          `mkdir -p ${directory} && touch ${directory}/${ACCEPT_LOSS_FILE}`,
+        );
+      }
     }
   }
   for (const answer of situation.answers) {
