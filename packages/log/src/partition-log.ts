@@ -494,6 +494,11 @@ export class PartitionLog {
     return this.#state.purges.count;
   }
 
+  /** Number of batches with expired tombstones or markers that the latest cleaning has kept because of `delayPurges`. */
+  get delayedPurges(): number {
+    return this.#state.purges.delayedBatches;
+  }
+
   /** From now on, tombstones and transaction markers stay for `delayMs()` after `delete.retention.ms`. `NO_LIMIT` keeps them. */
   delayPurges(delayMs: () => number): void {
     this.#state.purges.delayMs = delayMs;

@@ -328,6 +328,7 @@ export class Partition implements Watchable {
       flushedOffset: log.flushedOffset,
       sizeBytes: log.sizeBytes,
       segmentCount: log.segmentCount,
+      delayedPurges: log.delayedPurges,
       damage: this.repair.status,
       oldestTransactionMs: log.oldestTransaction?.lastTimestamp,
     };

@@ -216,6 +216,8 @@ export interface ReplicaDescription {
   readonly flushedOffset: Offset;
   readonly sizeBytes: number;
   readonly segmentCount: number;
+  /** See `PartitionLog.delayedPurges`. */
+  readonly delayedPurges: number;
   /** A damaged batch and the state of its repair; undefined if none is known. */
   readonly damage: string | undefined;
   /** Largest timestamp of the last batch in the oldest open transaction, in ms since the Unix epoch; undefined if none is open. */

@@ -74,6 +74,12 @@ function addReplicaGauges(
     [],
     () => one(all().filter(({ damage }) => damage !== undefined).length),
   );
+  add(
+    'tidemark_log_cleaner_delayed_batches',
+    'Number of batches with expired tombstones or transaction markers that the latest cleaning of each log kept for a replica that is out of sync.',
+    [],
+    () => one(all().reduce((sum, each) => sum + each.delayedPurges, 0)),
+  );
   add('tidemark_log_size_bytes', 'Total size of the replicas on this node.', [], () =>
     one(all().reduce((sum, each) => sum + each.sizeBytes, 0)),
   );

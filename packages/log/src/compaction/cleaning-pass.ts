@@ -70,6 +70,7 @@ export class CleaningPass {
   #mappedEnd: number;
   /** End of the last batch of the current group from which a tombstone or marker was removed; undefined if there is none. */
   #purgedEnd: number | undefined;
+  #delayedBatches = 0;
 
   constructor(host: CleaningHost, part: CleanablePart, nowMs: number) {
     const { context } = host;
@@ -98,6 +99,7 @@ export class CleaningPass {
       for (const segment of cleaned ?? []) bytesAfter += segment.sizeBytes;
       segmentsAfter += cleaned?.length ?? 0;
     }
+    if (isComplete) this.#state.purges.delayedBatches = this.#delayedBatches;
     return {
       isComplete,
       keys: this.#keys.count,
@@ -272,7 +274,9 @@ export class CleaningPass {
   #mayPurge(header: BatchHeader): boolean {
     const { config, purges } = this.#state;
     if (config.deleteRetentionMs === NO_LIMIT || !batchHasDeleteHorizon(header)) return false;
-    return this.#nowMs >= header.baseTimestamp + purges.delayMs();
+    if (this.#nowMs >= header.baseTimestamp + purges.delayMs()) return true;
+    if (this.#nowMs >= header.baseTimestamp) this.#delayedBatches += 1;
+    return false;
   }
 
   /** Returns undefined if the batch can be removed completely. */

@@ -13,6 +13,8 @@ export class Purges {
   count = 0;
   /** How long to keep tombstones and markers after their delete horizon, in ms. Evaluated for each of them. */
   delayMs: () => number = () => 0;
+  /** Number of batches whose tombstones or marker the latest complete cleaning kept only because of `delayMs`. */
+  delayedBatches = 0;
 
   constructor(logEndOffset: number) {
     this.offset = logEndOffset;
