@@ -23,7 +23,7 @@ verify: node_modules/.package-lock.json
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types
 
 check-format:
-	$(BIN)/prettier --check --log-level warn .
+	$(BIN)/oxfmt --check .
 
 check-build:
 	node packages/tooling/sync-layers.js --check
@@ -201,7 +201,7 @@ coverage: build
 	$(BIN)/c8 --exclude '**/generated/**' --exclude '**/test/**' --reporter text-summary --reporter html $(BIN)/mocha $(TESTS)
 
 format: node_modules/.package-lock.json
-	$(BIN)/prettier --write --log-level warn .
+	$(BIN)/oxfmt .
 
 clean:
 	rm -rf packages/*/dist dist coverage node_modules

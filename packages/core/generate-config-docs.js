@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { format, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
 import { clientConfigTypes } from './client-config-types.js';
 import {
   adminConfigs,
@@ -93,11 +93,13 @@ ${section('Queue consumer', client, queueConsumerConfigs)}
 ${section('Admin client', client, adminConfigs)}`;
 
 const outputs = [
-  [page, text, 'markdown'],
-  [types, clientConfigTypes((descriptor) => facts(descriptor, false)), 'typescript'],
+  [page, text],
+  [types, clientConfigTypes((descriptor) => facts(descriptor, false))],
 ];
-for (const [file, content, parser] of outputs) {
-  const formatted = await format(content, { ...(await resolveConfig(page)), parser });
+const style = JSON.parse(readFileSync(new URL('../../.oxfmtrc.json', import.meta.url), 'utf8'));
+for (const [file, content] of outputs) {
+  const { code: formatted, errors } = await format(file, content, style);
+  if (errors.length > 0) throw new Error(`${file} cannot be formatted: ${errors[0].message}`);
   if (!process.argv.includes('--check')) {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, formatted);

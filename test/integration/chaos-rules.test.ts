@@ -127,7 +127,7 @@ describe('chaos test tools', function () {
   async function childrenOf(pid: number): Promise<readonly number[]> {
     const { stdout } = await promisify(execFile)('ps', ['-A', '-o', 'pid=,ppid=']);
     const lines = stdout.trim().split('\n');
-    return lines.map((line) => line.trim().split(/\s+/).map(Number)).flatMap(([child, parent]) => (parent === pid ? [child!] : [])); // prettier-ignore
+    return lines.map((line) => line.trim().split(/\s+/).map(Number)).flatMap(([child, parent]) => (parent === pid ? [child!] : [])); // oxfmt-ignore
   }
 
   const left = (): Promise<readonly string[]> => readdir(folder);

@@ -38,10 +38,10 @@ describe('chaos run', function () {
     });
     // The planted record was never written or read. There must be no other anomalies.
     const told = `${history.examples.join('\n')}\n${lines.join('\n')}`;
-    const planted = new Map([['unseen', 1], ['lost-write', 1]]); // prettier-ignore
+    const planted = new Map([['unseen', 1], ['lost-write', 1]]); // oxfmt-ignore
     assert.deepEqual(new Map(history.counts), planted, told);
     assert.ok(history.acknowledged > 100, told);
-    assert.deepEqual(strikes.map(({ name, isPromised }) => [name, isPromised]), [['kill-leader', true]]); // prettier-ignore
+    assert.deepEqual(strikes.map(({ name, isPromised }) => [name, isPromised]), [['kill-leader', true]]); // oxfmt-ignore
     assert.ok(strikes[0]!.acknowledged >= 100, told);
 
     const again = new HistoryChecker();

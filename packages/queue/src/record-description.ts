@@ -15,7 +15,13 @@ import {
 
 /** `passed`: before the start offset of the group. Acknowledged, archived, or written before the group began. */
 export type DescribedState =
-  'available' | 'acquired' | 'waiting' | 'blocked' | 'acknowledged' | 'archived' | 'passed';
+  | 'available'
+  | 'acquired'
+  | 'waiting'
+  | 'blocked'
+  | 'acknowledged'
+  | 'archived'
+  | 'passed';
 
 export interface RecordDescription {
   readonly state: DescribedState;

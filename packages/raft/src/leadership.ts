@@ -69,7 +69,8 @@ export class Leadership {
   readonly #progress = new Map<string, Progress>();
   /** Cleared when a replica is added or forgotten. */
   #voterProgress:
-    { readonly voters: VoterSet; readonly list: readonly (Progress | 'self' | undefined)[] } | undefined;
+    | { readonly voters: VoterSet; readonly list: readonly (Progress | 'self' | undefined)[] }
+    | undefined;
   readonly #reads: QuorumReads;
   /** The end offset of this leader's first entry. The leader serves requests once this is committed. */
   readonly #servesFrom: Offset;

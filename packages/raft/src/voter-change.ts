@@ -21,7 +21,8 @@ import {
 
 /** A change that an operator requests. */
 export type VoterChange =
-  { readonly type: 'add'; readonly voter: Voter } | { readonly type: 'remove'; readonly replica: ReplicaKey };
+  | { readonly type: 'add'; readonly voter: Voter }
+  | { readonly type: 'remove'; readonly replica: ReplicaKey };
 
 /**
  * A node reports its directory and endpoint, which differ from those of the voter with its node id (like UpdateRaftVoter of KIP-853). A new

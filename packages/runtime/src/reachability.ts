@@ -38,7 +38,8 @@ export class Reachability {
   readonly #returnListeners = new Set<() => void>();
   readonly #excludedUntilMs = new Map<BrokerId, number>();
   #watched:
-    { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown } | undefined;
+    | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
+    | undefined;
   #hasReported = false;
   #isOver = false;
 

@@ -121,7 +121,8 @@ export interface FetchAnswer {
 
 /** A timestamp in ms since the Unix epoch, or a special position. */
 export type OffsetQuery =
-  { readonly kind: 'timestamp'; readonly timestampMs: TimestampMs } | { readonly kind: OffsetEnd };
+  | { readonly kind: 'timestamp'; readonly timestampMs: TimestampMs }
+  | { readonly kind: OffsetEnd };
 export type OffsetEnd = 'start' | 'end' | 'max-timestamp';
 
 export interface ListOffsetsPartition {

@@ -41,7 +41,8 @@ interface Part<T> {
 
 /** `dueMs`: the first time, in milliseconds since the Unix epoch. */
 export type ParsedCron =
-  { readonly ok: true; readonly schedule: CronSchedule; readonly dueMs: TimestampMs } | Failure;
+  | { readonly ok: true; readonly schedule: CronSchedule; readonly dueMs: TimestampMs }
+  | Failure;
 
 export class CronSchedule {
   readonly #parts: readonly Part<Cron>[];

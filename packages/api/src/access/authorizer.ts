@@ -10,7 +10,12 @@ import type { Caller } from './caller.ts';
 export interface AccessDecision {
   readonly allowed: boolean;
   readonly reason:
-    'no-authorizer' | 'super-user' | 'allowed-by-acl' | 'denied-by-acl' | 'no-acl-allows' | 'no-acl-found';
+    | 'no-authorizer'
+    | 'super-user'
+    | 'allowed-by-acl'
+    | 'denied-by-acl'
+    | 'no-acl-allows'
+    | 'no-acl-found';
   readonly acl?: AclBinding;
 }
 

@@ -9,7 +9,8 @@ export function addClusterGauges(add: AddGauge, { metadata, config }: ProcessCon
     metadata.isActive ? read() : [];
   // Caches the result of the pass over all partitions for the gauges of one scrape. The image object changes with every metadata change.
   let judged:
-    { readonly image: unknown; readonly reports: number; readonly health: PartitionHealth } | undefined;
+    | { readonly image: unknown; readonly reports: number; readonly health: PartitionHealth }
+    | undefined;
   const health = (): PartitionHealth => {
     const { image, sessions } = metadata;
     const reports = sessions.offlineReports;

@@ -96,7 +96,12 @@ export interface ConfigResourceRef {
 }
 
 export type ConfigOrigin =
-  'default' | 'static-broker' | 'dynamic-broker' | 'dynamic-topic' | 'dynamic-group' | 'unknown';
+  | 'default'
+  | 'static-broker'
+  | 'dynamic-broker'
+  | 'dynamic-topic'
+  | 'dynamic-group'
+  | 'unknown';
 
 export interface ConfigItem {
   readonly name: string;

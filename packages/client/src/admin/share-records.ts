@@ -14,7 +14,14 @@ import type { LeaderCalls } from '../metadata/leader-calls.ts';
  * - `passed`: before the start offset of the group: acknowledged, archived, or written before the group began.
  */
 export type ShareRecordState =
-  'available' | 'acquired' | 'waiting' | 'blocked' | 'acknowledged' | 'archived' | 'passed' | 'unknown';
+  | 'available'
+  | 'acquired'
+  | 'waiting'
+  | 'blocked'
+  | 'acknowledged'
+  | 'archived'
+  | 'passed'
+  | 'unknown';
 
 export interface ShareRecordInfo {
   readonly state: ShareRecordState;

@@ -232,7 +232,8 @@ export interface ConsumerConfigOptions extends ClientConfigOptions {
   readonly 'max.poll.interval.ms'?: ConfigNumber | undefined;
   /** The supported assignment strategies, in order of preference. The group uses one that all members support. With only cooperative-sticky, a rebalance revokes only the partitions that move (KIP-429). With any other strategy in the list, all members stop consuming during a rebalance. _list · default `range,cooperative-sticky` · any of `range`, `roundrobin`, `sticky`, `cooperative-sticky`_ */
   readonly 'partition.assignment.strategy'?:
-    ConfigList<'range' | 'roundrobin' | 'sticky' | 'cooperative-sticky'> | undefined;
+    | ConfigList<'range' | 'roundrobin' | 'sticky' | 'cooperative-sticky'>
+    | undefined;
   /** Whether a group member commits the offsets of processed records automatically: every auto.commit.interval.ms, before it gives up partitions, and when it is closed. _boolean · default `true`_ */
   readonly 'enable.auto.commit'?: boolean | `${boolean}` | undefined;
   /** How often offsets are committed if enable.auto.commit is true. _int, ms · default `5000` · at least 1_ */

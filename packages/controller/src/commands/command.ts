@@ -35,7 +35,8 @@ export interface CommandContext extends CommandInput {
 }
 
 export type Handled<R> =
-  { readonly ok: true; readonly records: readonly MetadataRecord[]; readonly response: R } | Failure;
+  | { readonly ok: true; readonly records: readonly MetadataRecord[]; readonly response: R }
+  | Failure;
 
 export function handled<R>(response: R, records: readonly MetadataRecord[] = []): Handled<R> {
   return { ok: true, records, response };

@@ -8,7 +8,16 @@
 
 /** Named after errno. `EBADMSG`: the stored data is corrupt. Errors without a matching name are `EIO`. */
 export type DiskErrorCode =
-  'ENOENT' | 'EEXIST' | 'ENOSPC' | 'EIO' | 'EACCES' | 'EROFS' | 'EMFILE' | 'ELOCKED' | 'EINVAL' | 'EBADMSG';
+  | 'ENOENT'
+  | 'EEXIST'
+  | 'ENOSPC'
+  | 'EIO'
+  | 'EACCES'
+  | 'EROFS'
+  | 'EMFILE'
+  | 'ELOCKED'
+  | 'EINVAL'
+  | 'EBADMSG';
 
 /** The message includes that of the cause, unless the code already says the same. */
 export class DiskError extends Error {

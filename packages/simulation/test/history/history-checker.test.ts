@@ -28,7 +28,7 @@ function history(
 }
 
 function failedWriteRead(rules: Rules): HistoryChecker {
-  const checker = history({ final: [[0, 1], [1, 2], [2, 3], [3, 4]] }, rules); // prettier-ignore
+  const checker = history({ final: [[0, 1], [1, 2], [2, 3], [3, 4]] }, rules); // oxfmt-ignore
   checker.invoke(0, TP, 4);
   checker.fail(0, TP, 4);
   return checker;
@@ -47,19 +47,19 @@ function told(rules: Rules, tell: (checker: HistoryChecker) => void): HistoryChe
 }
 
 const planted: Readonly<Record<AnomalyName, (rules: Rules) => HistoryChecker>> = {
-  'lost-write': (rules) => history({ final: [[0, 1], [1, 2]] }, rules), // prettier-ignore
-  unseen: (rules) => history({ polls: [[0, 1, 1], [1, 2, 2]] }, rules), // prettier-ignore
-  'inconsistent-offsets': (rules) => history({ final: [[0, 2], [1, 1], [2, 3]] }, rules), // prettier-ignore
-  duplicate: (rules) => history({ final: [[0, 1], [1, 2], [2, 3], [3, 3]] }, rules), // prettier-ignore
-  phantom: (rules) => history({ final: [[0, 1], [1, 2], [2, 3], [3, 99]] }, rules), // prettier-ignore
+  'lost-write': (rules) => history({ final: [[0, 1], [1, 2]] }, rules), // oxfmt-ignore
+  unseen: (rules) => history({ polls: [[0, 1, 1], [1, 2, 2]] }, rules), // oxfmt-ignore
+  'inconsistent-offsets': (rules) => history({ final: [[0, 2], [1, 1], [2, 3]] }, rules), // oxfmt-ignore
+  duplicate: (rules) => history({ final: [[0, 1], [1, 2], [2, 3], [3, 3]] }, rules), // oxfmt-ignore
+  phantom: (rules) => history({ final: [[0, 1], [1, 2], [2, 3], [3, 99]] }, rules), // oxfmt-ignore
   'failed-write-read': failedWriteRead,
-  reordered: (rules) => history({ final: [[0, 2], [1, 1], [2, 3]] }, rules), // prettier-ignore
-  'poll-skip': (rules) => history({ polls: [[0, 1, 3], [2, 3, 3]] }, rules), // prettier-ignore
-  'nonmonotonic-poll': (rules) => history({ polls: [[0, 1, 3], [1, 2, 3], [0, 1, 3]] }, rules), // prettier-ignore
-  'precommitted-read': (rules) => history({ polls: [[0, 1, 3], [1, 3, 3]] }, rules), // prettier-ignore
-  'hw-regressed': (rules) => history({ polls: [[0, 1, 3], [1, 2, 2], [2, 3, 3]] }, rules), // prettier-ignore
+  reordered: (rules) => history({ final: [[0, 2], [1, 1], [2, 3]] }, rules), // oxfmt-ignore
+  'poll-skip': (rules) => history({ polls: [[0, 1, 3], [2, 3, 3]] }, rules), // oxfmt-ignore
+  'nonmonotonic-poll': (rules) => history({ polls: [[0, 1, 3], [1, 2, 3], [0, 1, 3]] }, rules), // oxfmt-ignore
+  'precommitted-read': (rules) => history({ polls: [[0, 1, 3], [1, 3, 3]] }, rules), // oxfmt-ignore
+  'hw-regressed': (rules) => history({ polls: [[0, 1, 3], [1, 2, 2], [2, 3, 3]] }, rules), // oxfmt-ignore
   'replica-mismatch': (rules) => replicas(['a', 'a', 'b'], rules),
-  'offset-gap': (rules) => history({ final: [[0, 1], [2, 3]] }, rules), // prettier-ignore
+  'offset-gap': (rules) => history({ final: [[0, 1], [2, 3]] }, rules), // oxfmt-ignore
   'too-little-traffic': (rules) => history({}, { ...rules, minAcknowledged: 4 }),
   'no-progress-during-fault': (rules) => told(rules, (checker) => checker.noProgressDuringFault('a kill')),
   'no-progress-after-heal': (rules) => told(rules, (checker) => checker.noProgressAfterHeal(TP)),

@@ -13,7 +13,8 @@ export interface RecordTrace extends RecordName {
   readonly leaderEpoch: number;
   /** Undefined if the producer is not idempotent. */
   readonly producer:
-    { readonly producerId: number; readonly producerEpoch: number; readonly sequence: number } | undefined;
+    | { readonly producerId: number; readonly producerEpoch: number; readonly sequence: number }
+    | undefined;
   readonly transaction: RecordTransaction | undefined;
   /** Set if the record is a request that expects a reply, or a reply. */
   readonly exchange:

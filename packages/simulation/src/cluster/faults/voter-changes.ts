@@ -12,7 +12,8 @@ const CHANGE_TRIES = 8;
 const RETRY_MS = 120;
 
 type Change =
-  { readonly type: 'add'; readonly voter: Voter } | { readonly type: 'remove'; readonly replica: ReplicaKey };
+  | { readonly type: 'add'; readonly voter: Voter }
+  | { readonly type: 'remove'; readonly replica: ReplicaKey };
 
 export class VoterChanges {
   readonly #world: SimWorld;

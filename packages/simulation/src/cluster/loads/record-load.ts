@@ -155,7 +155,8 @@ export class RecordLoad {
     for (const place of this.#places()) {
       const name = partitionName(place.topic, place.partition);
       let first:
-        { readonly id: number; readonly bytes: string; readonly parts: readonly Uint8Array[] } | undefined;
+        | { readonly id: number; readonly bytes: string; readonly parts: readonly Uint8Array[] }
+        | undefined;
       const replicas = openReplicas(this.#world, place);
       // A failed leader's followers may have deleted records that its successor kept. That deletion was never acknowledged.
       const start = Math.max(...replicas.map(({ log }) => log.logStartOffset)) as Offset;
