@@ -104,3 +104,29 @@ describe('an offline replica', () => {
     expect(report(cluster, 1, ['gone', 'a', 'a'])).to.equal(1);
   });
 });
+
+describe('a damaged replica', () => {
+  function reportDamaged(cluster: TestCluster, id: number, source: number | null): number {
+    const topicId = cluster.image.topicByName('a')!.id;
+    const damaged = [
+      { topicId, partition: 0 as PartitionIndex, cause: '', source: source as BrokerId | null },
+    ];
+    const broker = { brokerId: b(id), brokerEpoch: cluster.image.broker(id)!.epoch };
+    return cluster.must({ type: 'reportOfflineReplicas', ...broker, partitions: [], damaged }).changed;
+  }
+
+  it('stays in the ISR unless its source is in sync', () => {
+    const cluster = cluster3();
+    expect(reportDamaged(cluster, 1, null)).to.equal(0);
+    cluster.fence(3);
+    expect(reportDamaged(cluster, 1, 3)).to.equal(0);
+    expect(reportDamaged(cluster, 1, 2)).to.equal(1);
+    expect(cluster.partition('a')).to.deep.include({ isr: [2], elr: [], leader: 2 });
+  });
+
+  it('leaves the ISR as a follower in a new leader epoch, once', () => {
+    const cluster = cluster3();
+    expect([reportDamaged(cluster, 3, 1), reportDamaged(cluster, 3, 1)]).to.deep.equal([1, 0]);
+    expect(cluster.partition('a')).to.deep.include({ isr: [1, 2], leader: 1, leaderEpoch: 1 });
+  });
+});
