@@ -227,14 +227,11 @@ export class Listeners {
   }
 
   /**
-   * Called when the node withdraws because its disk hangs, and when it returns. Requests that wait for the disk end with their connection,
-   * so that clients do not wait for their timeout. gRPC clients may connect again, and get an error with the cause.
+   * Called when the node withdraws because its disk hangs. Requests that wait for the disk end with their connection, so that clients do not
+   * wait for their timeout. Clients may connect again, and are then sent to other nodes.
    */
-  setWithdrawn(isWithdrawn: boolean): void {
-    for (const { grpc, kafka } of this.#clients) {
-      kafka?.setSuspended(isWithdrawn);
-      if (isWithdrawn) grpc?.disconnect();
-    }
+  disconnectClients(): void {
+    for (const { grpc, kafka } of this.#clients) (grpc ?? kafka)?.disconnect();
   }
 
   /** Closes the client listeners before the PEER listener, because pending client requests may need other nodes. */

@@ -85,7 +85,7 @@ function diskReporter(readiness: Readiness, listeners: Listeners): (status: Disk
   return ({ problem, isWithdrawn }) => {
     if (problem === undefined) readiness.clear('disk');
     else readiness.block('disk', problem);
-    if (isWithdrawn !== wasWithdrawn) listeners.setWithdrawn(isWithdrawn);
+    if (isWithdrawn && !wasWithdrawn) listeners.disconnectClients();
     wasWithdrawn = isWithdrawn;
   };
 }

@@ -46,6 +46,7 @@ import { itemLimit } from './item-limit.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 import type { Turns } from './turns.ts';
+import { actionWhileWithdrawn } from './withdrawn-node.ts';
 
 const PRODUCE = produce.key;
 const API_VERSIONS = apiVersions.key;
@@ -59,6 +60,10 @@ const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
 /** Maximum length of a client id in characters. Longer ids are truncated. */
 const MAX_CLIENT_ID = 255;
+const WITHDRAWN = errorDetail(
+  'NOT_COORDINATOR',
+  'the disk of this broker hangs: call FindCoordinator on another one',
+);
 
 export interface ConnectionOptions {
   readonly stream: ByteStream;
@@ -265,7 +270,13 @@ export class Connection implements Received {
     if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTagged(reader);
     reader.limitItems(itemLimit(header.apiKey, this.#options.context.metadata.image.partitionCount));
     const request = handler.api.request.read(reader, header.apiVersion);
-    if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
+    const { disk } = this.#options.context;
+    const action = disk?.isWithdrawn === true ? actionWhileWithdrawn(header.apiKey) : 'serve';
+    if (action === 'close') this.destroy();
+    else if (action === 'not-coordinator') {
+      const refused = handler.refuse(request, WITHDRAWN, header.apiVersion);
+      this.#answer(this.#busySlot(), handler, header, refused);
+    } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {
       this.#decodedBytes = Math.max(0, message.length - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR;
       void this.#handle(header, handler, request);

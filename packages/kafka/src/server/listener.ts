@@ -66,10 +66,9 @@ export class KafkaListener {
     this.#acceptor.serve((socket, peer) => server.accept(new SocketStream(socket), peer));
   }
 
-  /** While suspended, the listener closes all connections. The protocol has no other way to send a client to another broker. */
-  setSuspended(isSuspended: boolean): void {
-    this.#acceptor.isSuspended = isSuspended;
-    if (isSuspended) this.#acceptor.destroyConnections();
+  /** Closes all connections immediately, and keeps accepting new ones. */
+  disconnect(): void {
+    this.#acceptor.destroyConnections();
   }
 
   /** Stops accepting connections, answers pending requests for up to `graceMs`, and then closes the remaining connections. */

@@ -56,8 +56,6 @@ const EARLY_MS = 300;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 export class ConnectionAcceptor {
-  /** While true, new connections are closed immediately. */
-  isSuspended = false;
   readonly #options: ConnectionAcceptorOptions;
   readonly #sockets = new Set<Socket>();
   readonly #perAddress = new Map<string, number>();
@@ -146,7 +144,7 @@ export class ConnectionAcceptor {
   }
 
   #accept(socket: Socket): void {
-    if (this.isSuspended || !this.#hasDescriptors(socket) || !this.#mayConnect(socket)) {
+    if (!this.#hasDescriptors(socket) || !this.#mayConnect(socket)) {
       socket.destroy();
       return;
     }

@@ -35,7 +35,7 @@ export class KafkaNetwork {
   connect(client: string, broker: number): SimStream | undefined {
     const { clock, hosts, violations } = this.#world;
     const serving = hosts.find(({ id }) => (id as number) === broker)?.node?.serving;
-    if (serving === undefined || serving.node.disk.isWithdrawn) return undefined;
+    if (serving === undefined) return undefined;
     const listener =
       serving.clients instanceof SimKafkaListener
         ? serving.clients

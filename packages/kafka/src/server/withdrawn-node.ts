@@ -1,0 +1,34 @@
+// What a node does with requests while it is withdrawn because its disk hangs. Its metadata is frozen, so it must not describe the cluster.
+// It closes the connection instead, after which clients use another broker.
+//
+// Members of groups get NOT_COORDINATOR. After a closed connection, kafkajs keeps its coordinator until its retries are used up. It then joins
+// as a new member, and the group waits until the session of the former one has expired.
+
+import { apiVersions } from '../messages/api-versions.ts';
+import { consumerGroupHeartbeat } from '../messages/consumer-group-heartbeat.ts';
+import { heartbeat } from '../messages/heartbeat.ts';
+import { joinGroup } from '../messages/join-group.ts';
+import { leaveGroup } from '../messages/leave-group.ts';
+import { offsetCommit } from '../messages/offset-commit.ts';
+import { offsetFetch } from '../messages/offset-fetch.ts';
+import { saslAuthenticate } from '../messages/sasl-authenticate.ts';
+import { saslHandshake } from '../messages/sasl-handshake.ts';
+import { shareGroupHeartbeat } from '../messages/share-group-heartbeat.ts';
+import { syncGroup } from '../messages/sync-group.ts';
+
+const HANDSHAKE = [apiVersions, saslHandshake, saslAuthenticate];
+const OF_MEMBERS = [
+  joinGroup,
+  syncGroup,
+  heartbeat,
+  leaveGroup,
+  offsetCommit,
+  offsetFetch,
+  consumerGroupHeartbeat,
+  shareGroupHeartbeat,
+];
+
+export function actionWhileWithdrawn(apiKey: number): 'serve' | 'not-coordinator' | 'close' {
+  if (HANDSHAKE.some(({ key }) => key === apiKey)) return 'serve';
+  return OF_MEMBERS.some(({ key }) => key === apiKey) ? 'not-coordinator' : 'close';
+}

@@ -1,0 +1,86 @@
+// Requests to a node that has withdrawn because its disk hangs.
+
+import { expect } from 'chai';
+import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { errorTable } from '@tidemark/core';
+import { ReceiveMemory } from '@tidemark/rpc';
+import { apiVersions } from '../src/messages/api-versions.ts';
+import { findCoordinator } from '../src/messages/find-coordinator.ts';
+import { heartbeat } from '../src/messages/heartbeat.ts';
+import { metadata } from '../src/messages/metadata.ts';
+import { offsetCommit } from '../src/messages/offset-commit.ts';
+import { produce } from '../src/messages/produce.ts';
+import { handlers } from '../src/requests/index.ts';
+import { Connection } from '../src/server/connection.ts';
+import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
+import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { Turns } from '../src/server/turns.ts';
+import { WireReader } from '../src/wire/reader.ts';
+import { encoded } from './raw-client.ts';
+
+/** The body of the response on a new connection, or `closed`. */
+function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
+  return new Promise((resolve, reject) => {
+    const ignore = (): void => undefined;
+    const context = {
+      clock: { monotonicMs: () => 0 },
+      metadata: { image: { partitionCount: 0, parts: { features: new Map() } } },
+      disk: { isWithdrawn: true },
+    };
+    new Connection({
+      stream: {
+        onData: (listener) => queueMicrotask(() => listener(request)),
+        onClose: ignore,
+        pause: ignore,
+        resume: ignore,
+        end: ignore,
+        write: ([response]) => resolve(new WireReader(Buffer.concat(response!.parts).subarray(8))),
+        destroy: () => resolve('closed'),
+      },
+      context: context as unknown as BrokerContext,
+      handlers,
+      received: new ReceiveMemory(1_000_000),
+      caller: ANONYMOUS_CALLER,
+      sasl: undefined,
+      maxRequestBytes: 1_000_000,
+      turns: new Turns(),
+      fetchSessions: new FetchSessionCache(0),
+      shareSessions: new ShareSessionCache(),
+      onDenied: ignore,
+      onMalformed: (cause) => reject(new Error(cause)),
+      onFatal: reject,
+    });
+  });
+}
+
+describe('a withdrawn node', () => {
+  const { code } = errorTable.NOT_COORDINATOR;
+  const member = { groupId: 'g', memberId: 'm' };
+
+  it('tells members of groups that it is not their coordinator', async () => {
+    const versions = (await outcomeOf(encoded(apiVersions, 0, {}))) as WireReader;
+    expect(apiVersions.response.read(versions, 0)).to.include({ errorCode: 0 });
+    const beat = (await outcomeOf(encoded(heartbeat, 3, { ...member, generationId: 1 }))) as WireReader;
+    expect(heartbeat.response.read(beat, 3)).to.include({ errorCode: code });
+    const partition = {
+      partitionIndex: 0,
+      committedOffset: 1,
+      committedLeaderEpoch: -1,
+      committedMetadata: '',
+    };
+    const topics = [{ name: 't', topicId: '', partitions: [partition] }];
+    const commit = (await outcomeOf(encoded(offsetCommit, 5, { ...member, topics }))) as WireReader;
+    expect(offsetCommit.response.read(commit, 5)).to.nested.include({
+      'topics[0].partitions[0].errorCode': code,
+    });
+  });
+
+  it('closes the connection instead of responding with outdated metadata, or accepting records', async () => {
+    const requests = [
+      encoded(metadata, 6, { topics: [] }),
+      encoded(findCoordinator, 2, { key: 'g' }),
+      encoded(produce, 7, { acks: -1, topicData: [] }),
+    ];
+    for (const request of requests) expect(await outcomeOf(request)).to.equal('closed');
+  });
+});
