@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { Admin, BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
 import { NO_LIMIT, TidemarkError } from '@tidemark/core';
-import type { AddressFinding, AddressState } from '@tidemark/rpc';
+import { errorFromStatus, type AddressFinding, type AddressState } from '@tidemark/rpc';
 import { expect } from 'chai';
 import { FirstContact } from '../src/connection/first-contact.ts';
 import { rejection, startFixture } from './fixture.ts';
@@ -231,9 +231,11 @@ describe('first contact with a cluster', () => {
 
   it('names the listener to use if the client services are missing', async () => {
     const { call } = begin(3000, 'http2');
-    const text = 'one:9290: The server does not implement the method GetMetadata (gRPC UNIMPLEMENTED)';
-    const thrown = (await call(new TidemarkError('INVALID_REQUEST', text))) as Error;
-    expect(thrown.message).to.contain(text).and.to.contain('use the CLIENT listener, 9290');
+    const details = 'The server does not implement the method GetMetadata';
+    const thrown = (await call(errorFromStatus({ code: 12, details }, 'one:9290'))) as Error;
+    expect(thrown.message).to.contain(details).and.to.contain('use the CLIENT listener, 9290');
+    const other = errorFromStatus({ code: 3, details: 'UNIMPLEMENTED is not a valid name' }, 'one:9290');
+    expect(await begin(3000, 'http2').call(other)).to.equal(other);
   });
 
   it('ends pending calls, and reports the failure only to loops that started before it', async () => {

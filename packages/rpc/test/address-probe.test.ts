@@ -132,7 +132,7 @@ describe('probeAddress', () => {
     for (const credentials of [undefined, overTls]) {
       const found = await probeAddress(await listen(kafka()), { credentials });
       expect(found.state).to.equal('mismatch');
-      expect(found.cause).to.match(/^is a Kafka broker: .*9290/);
+      expect(found.cause).to.match(/^is a Kafka broker, .*9290.* GRPC /);
     }
   });
 

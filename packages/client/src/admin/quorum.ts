@@ -1,7 +1,14 @@
 // Implements Admin's methods for the quorum, cluster health, leader elections and partition reassignments. Converts wire messages to
 // plain objects. Throws errors of a whole request.
 import { partitionName, TidemarkError } from '@tidemark/core';
-import { adminService, clusterService, errorFromDetail, quorumService, throwFromDetail } from '@tidemark/rpc';
+import {
+  adminService,
+  clusterService,
+  errorFromDetail,
+  quorumService,
+  grpcStatusOf,
+  throwFromDetail,
+} from '@tidemark/rpc';
 import type { QuorumReplicaOutput, QuorumRoleOutput } from '@tidemark/rpc';
 import type {
   ClusterHealth,
@@ -149,7 +156,7 @@ export class QuorumCalls {
     const { error, ...levels } = await this.#any
       .change(adminService.UpgradeMetadataVersion, request)
       .catch((cause: unknown) => {
-        if (!(cause instanceof TidemarkError) || !cause.detail.includes('UNIMPLEMENTED')) throw cause;
+        if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
         const message = 'a node still runs a version that supports only level 1; upgrade all nodes first';
         throw new TidemarkError('INVALID_UPDATE_VERSION', message, { cause });
       });

@@ -3,6 +3,7 @@
 // each address. An address that accepts connections but is slow is never reported.
 import { TidemarkError } from '@tidemark/core';
 import type { Clock, Timer } from '@tidemark/core';
+import { grpcStatusOf, USE_GRPC_LISTENER } from '@tidemark/rpc';
 import type { AddressFinding, AddressState } from '@tidemark/rpc';
 
 export interface UnreachableAddress {
@@ -199,10 +200,10 @@ function describe(judged: readonly Judged[]): string {
 
 /** A node's other listeners also speak gRPC, but lack the client services. */
 function ofAnotherListener(error: unknown): TidemarkError | undefined {
-  if (!(error instanceof TidemarkError) || !error.detail.includes('UNIMPLEMENTED')) return undefined;
+  if (!(error instanceof TidemarkError) || grpcStatusOf(error) !== 'UNIMPLEMENTED') return undefined;
   const remedy = error.detail.includes('StartAuthentication')
     ? 'this listener has no SASL; set security.protocol to PLAINTEXT or SSL'
-    : 'this may be the PEER listener; use the CLIENT listener, 9290 by default';
+    : `this may be the PEER listener; ${USE_GRPC_LISTENER}`;
   const text = `${error.detail}: ${remedy}`;
   return new TidemarkError(error.error, text, { cause: error });
 }

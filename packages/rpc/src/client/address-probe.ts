@@ -49,7 +49,9 @@ const CORRELATION_ID = 0x74696465;
 /** A Kafka request: size, ApiVersions (18) version 0, correlation id, no client id. */
 const KAFKA_REQUEST = Buffer.from('0000000a0012000074696465ffff', 'hex');
 
-const CLIENT_LISTENER = 'use the CLIENT listener, 9290 by default';
+/** The next step for a client that has reached another listener. */
+export const USE_GRPC_LISTENER =
+  "use the CLIENT listener, 9290 by default (named GRPC in a configuration in Kafka's style)";
 
 const CONNECT_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
@@ -93,7 +95,9 @@ class Probe {
     if (greeted === 'http2') return { state: 'http2', cause: 'answers' };
     if (greeted === 'silent') return SILENT;
     if (greeted.startsWith('HTTP/')) {
-      return mismatch(`speaks ${greeted}, not gRPC: this is probably the HTTP listener; ${CLIENT_LISTENER}`);
+      return mismatch(
+        `speaks ${greeted}, not gRPC: this is probably the HTTP listener; ${USE_GRPC_LISTENER}`,
+      );
     }
     if (greeted === 'tls' || (await this.#speaksTls())) {
       return mismatch('expects TLS: set security.protocol to SSL or SASL_SSL');
@@ -103,8 +107,8 @@ class Probe {
       socket instanceof Socket && (await this.#greet(socket, KAFKA_REQUEST, kafkaAnswer)) === 'kafka';
     return mismatch(
       isKafka
-        ? 'is a Kafka broker: use the CLIENT listener of a Tidemark broker, 9290 by default'
-        : `speaks neither gRPC nor HTTP, so it is not a Tidemark broker: ${CLIENT_LISTENER}`,
+        ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${USE_GRPC_LISTENER}`
+        : `speaks neither gRPC nor HTTP, so it is not a Tidemark broker: ${USE_GRPC_LISTENER}`,
     );
   }
 
@@ -121,8 +125,8 @@ class Probe {
     const greeted = await this.#greet(secured);
     if (greeted === 'http2') return { state: 'http2', cause: 'answers over TLS' };
     if (greeted === 'silent') return SILENT;
-    if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${CLIENT_LISTENER}`);
-    if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${CLIENT_LISTENER}`);
+    if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${USE_GRPC_LISTENER}`);
+    if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${USE_GRPC_LISTENER}`);
     // With TLS 1.3, a server rejects the client's certificate only after the handshake.
     return mismatch(
       'closes the connection after the TLS handshake: it may require a client certificate (ssl.keystore.location)',

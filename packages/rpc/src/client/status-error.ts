@@ -54,6 +54,12 @@ export function errorFromStatus(error: unknown, address: string): TidemarkError 
   return new TidemarkError(name, text, { cause: error });
 }
 
+/** The gRPC status of a failed call, from an error of `errorFromStatus` or one that it has caused. */
+export function grpcStatusOf(error: unknown): keyof typeof status | undefined {
+  if (isStatusLike(error)) return status[error.code] as keyof typeof status | undefined;
+  return error instanceof TidemarkError ? grpcStatusOf(error.cause) : undefined;
+}
+
 type SaidError = Omit<ErrorDetailOutput, 'controller'> | null | undefined;
 
 /** Returns undefined if the response contains no error. For an unknown code, keeps the server's message. */
