@@ -98,8 +98,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   const { transactions, transactionGate, hangingTransactions, transactionsTopic } = broker;
   const { sharePartitions, shareMembers, shareStates } = broker;
   const { schedules, scheduleCoordinator, scheduleForwarder } = broker;
-  const maxInflatedBytes = config.get('max.inflated.batch.bytes');
-  const recordSearch = new RecordSearch({ clock, codecs, maxInflatedBytes, replicas });
+  const recordSearch = new RecordSearch({ clock, codecs, replicas });
   return {
     ...{ ...shared, codecs, replicas, producerIds, groups, offsetsTopic },
     ...{ transactions, transactionGate, hangingTransactions, transactionsTopic },

@@ -216,7 +216,7 @@ describe('compaction', () => {
       undefined,
       { segmentBytes: 4_000 },
       {
-        cleaner: { dedupeBufferBytes: 100, ioBytesPerSecond: Infinity, maxInflatedBytes: 1 << 20 },
+        cleaner: { dedupeBufferBytes: 100, ioBytesPerSecond: Infinity },
       },
     );
     const { log } = world;
@@ -420,7 +420,7 @@ describe('compaction', () => {
       undefined,
       {},
       {
-        cleaner: { dedupeBufferBytes: 1 << 20, ioBytesPerSecond: 100, maxInflatedBytes: 1 << 20 },
+        cleaner: { dedupeBufferBytes: 1 << 20, ioBytesPerSecond: 100 },
       },
     );
     const { log } = world;

@@ -6,7 +6,7 @@ import { RecordCursor, type Codecs, type RecordTerm } from '@tidemark/record';
 import { at, NO_CODECS, readFrom } from './story.ts';
 
 export const indexingOptions: IndexingOptions = {
-  ...{ codecs: NO_CODECS, maxInflatedBytes: 1_000_000 },
+  codecs: NO_CODECS,
   pace: { begin: () => undefined, keep: () => Promise.resolve() },
 };
 

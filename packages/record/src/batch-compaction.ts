@@ -19,6 +19,7 @@ import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { viewOf } from './record-header.ts';
 import { varlongBytes, writeVarint, writeVarlong } from './varint.ts';
+import { decompressStored } from './stored-batch.ts';
 
 /** The current record. Valid only until the next one is visited. */
 export interface CompactedRecord {
@@ -33,8 +34,6 @@ export interface CompactedRecord {
 
 export interface CompactionRules {
   readonly codecs: Codecs | undefined;
-  /** Limit for the uncompressed size of a batch, in bytes. */
-  readonly maxInflatedBytes: number;
   readonly isKept: (record: CompactedRecord) => boolean;
   /**
    * Delete horizon for batches that do not have one, 0 to 2^53 - 1. With `NO_LIMIT` tombstones are retained forever, and no horizon is set.
@@ -58,7 +57,7 @@ export const batchHasDeleteHorizon = (header: BatchHeader): boolean =>
 /** Calls `visit` for every record of a complete batch. Returns a failure if the batch cannot be read. */
 export function forEachRecord(
   batch: Uint8Array,
-  rules: Pick<CompactionRules, 'codecs' | 'maxInflatedBytes'>,
+  rules: Pick<CompactionRules, 'codecs'>,
   visit: (record: CompactedRecord) => void,
 ): Failure | undefined {
   return new Walk(batch, rules).run((record) => visit(record));
@@ -172,9 +171,9 @@ class Walk {
   readonly header: BatchHeader;
   readonly frame = new RecordFrame();
   records: Uint8Array;
-  readonly #rules: Pick<CompactionRules, 'codecs' | 'maxInflatedBytes'>;
+  readonly #rules: Pick<CompactionRules, 'codecs'>;
 
-  constructor(batch: Uint8Array, rules: Pick<CompactionRules, 'codecs' | 'maxInflatedBytes'>) {
+  constructor(batch: Uint8Array, rules: Pick<CompactionRules, 'codecs'>) {
     this.header = readBatchHeader(batch);
     this.#rules = rules;
     this.records = viewOf(batch, BATCH_HEADER_BYTES, this.header.sizeBytes - BATCH_HEADER_BYTES);
@@ -187,7 +186,7 @@ class Walk {
     if (compression !== 'none' && header.recordCount > 0) {
       const codec = this.#rules.codecs?.[compression];
       if (codec === undefined) return this.#refuse(`there is no codec for ${compression}`);
-      const inflated = codec.decompress(this.records, this.#rules.maxInflatedBytes);
+      const inflated = decompressStored(codec, this.records);
       if (!inflated.ok) return this.#refuse(inflated.message);
       this.records = viewOf(inflated.bytes, 0, inflated.bytes.length);
     }

@@ -68,7 +68,7 @@ export {
 } from './control-record.ts';
 export { crc32c } from './crc32c.ts';
 export { murmur2 } from './murmur2.ts';
-export { DEFAULT_MAX_INFLATED_BYTES, RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
+export { RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
 export { MIN_RECORD_BYTES } from './record-frame.ts';
 export type { HeaderVisitor, RecordHeader } from './record-header.ts';
 export type { RecordTerm } from './record-term.ts';

@@ -35,13 +35,11 @@ import {
 import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { readHeaders, viewOf, visitHeaders, type HeaderVisitor, type RecordHeader } from './record-header.ts';
-
-/** 64 MiB. Batches of the usual maximum size decompress to much less. */
-export const DEFAULT_MAX_INFLATED_BYTES = 64 * 1024 * 1024;
+import { decompressStored } from './stored-batch.ts';
 
 export interface RecordCursorOptions {
   readonly codecs: Codecs;
-  /** Limit per compressed batch in bytes. Default: 64 MiB. Larger batches set `failure` to MESSAGE_TOO_LARGE. */
+  /** Limit per compressed batch in bytes, for input that no broker has accepted. Larger batches set `failure` to MESSAGE_TOO_LARGE. */
   readonly maxInflatedBytes?: number | undefined;
   /** Kafka's `check.crcs`. Default: true. */
   readonly checkCrcs?: boolean | undefined;
@@ -51,7 +49,7 @@ export interface RecordCursorOptions {
 
 export class RecordCursor {
   readonly #codecs: Codecs;
-  readonly #maxInflatedBytes: number;
+  readonly #maxInflatedBytes: number | undefined;
   readonly #checkCrcs: boolean;
   readonly #showControlRecords: boolean;
   readonly #frame = new RecordFrame();
@@ -77,7 +75,7 @@ export class RecordCursor {
 
   constructor(options: RecordCursorOptions) {
     this.#codecs = options.codecs;
-    this.#maxInflatedBytes = options.maxInflatedBytes ?? DEFAULT_MAX_INFLATED_BYTES;
+    this.#maxInflatedBytes = options.maxInflatedBytes;
     this.#checkCrcs = options.checkCrcs ?? true;
     this.#showControlRecords = options.showControlRecords ?? false;
   }
@@ -255,7 +253,9 @@ export class RecordCursor {
       this.#end = at + size;
     } else {
       const packed = viewOf(source, at + BATCH_HEADER_BYTES, size - BATCH_HEADER_BYTES);
-      const inflated = this.#codecs[compression].decompress(packed, this.#maxInflatedBytes);
+      const [codec, maxBytes] = [this.#codecs[compression], this.#maxInflatedBytes];
+      const inflated =
+        maxBytes === undefined ? decompressStored(codec, packed) : codec.decompress(packed, maxBytes);
       if (!inflated.ok) return this.#stop(inflated.error, inflated.message);
       this.#records = viewOf(inflated.bytes, 0, inflated.bytes.length);
       this.#at = 0;

@@ -58,7 +58,6 @@ describe('A compacted batch', () => {
             .filter(({ isKept }) => isKept);
           const result = compactBatch(batch, {
             codecs,
-            maxInflatedBytes: 1 << 20,
             deleteHorizonMs,
             isKept: ({ offset }) => records[offset - 100]!.isKept,
           });
@@ -83,8 +82,8 @@ describe('A compacted batch', () => {
           if (hasTombstone) expect(header.baseTimestamp).to.equal(deleteHorizonMs);
           expect(batchCrcIsValid(bytes)).to.equal(true);
           const rules = {
-            maxBatchBytes: 1 << 20,
             maxInflatedBytes: 1 << 20,
+            maxBatchBytes: 1 << 20,
             codecs,
             origin: 'replica' as const,
           };
@@ -105,11 +104,20 @@ describe('A compacted batch', () => {
     );
   });
 
-  it('is rejected if it would decompress to more than the limit', () => {
+  it('is rejected only if no setting can have admitted its decompressed size', () => {
     const builder = new BatchBuilder({ capacityBytes: 512 });
     builder.append(1, new Uint8Array(1), new Uint8Array(5_000));
     const batch = builder.build({ compression: 'gzip', codecs }).slice();
-    const rules = { codecs, maxInflatedBytes: 4_000, deleteHorizonMs: 0, isKept: () => true };
-    expect(compactBatch(batch, rules)).to.include({ ok: false });
+    const isCompacted = (sizeBytes: number): boolean => {
+      const decompress = (bytes: Uint8Array, maxBytes: number) =>
+        gzip.decompress(bytes, maxBytes < sizeBytes ? 0 : maxBytes);
+      const rules = {
+        codecs: { ...codecs, gzip: { ...gzip, decompress } },
+        deleteHorizonMs: 0,
+        isKept: () => true,
+      };
+      return compactBatch(batch, rules).ok;
+    };
+    expect([2 ** 26 + 1, 2 ** 31 - 1, 2 ** 31].map(isCompacted)).to.deep.equal([true, true, false]);
   });
 });

@@ -156,10 +156,7 @@ export class ProducePath {
     if (!valid.ok) return reject(valid);
     const { bytes } = request;
     const produced = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
-      ? withoutScheduled(bytes, valid.batches, nowMs, {
-          codecs: this.#codecs,
-          maxInflatedBytes: this.#limits.maxInflatedBatchBytes,
-        })
+      ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs)
       : { ...valid, bytes };
     if (!produced.ok) return reject(produced);
     const append = (): Attempted => {

@@ -140,12 +140,6 @@ describe('a node', () => {
     expect(await machine.names).to.include('.clean-shutdown');
   });
 
-  it('still compacts batches that are above a lowered max.inflated.batch.bytes', () => {
-    const resolved = resolveConfig(brokerConfigs, { file: 'max.inflated.batch.bytes=2097152' });
-    if (!resolved.ok) throw new RangeError('not a configuration');
-    expect(nodeSettings(resolved.config).folder.cleaner?.maxInflatedBytes).to.equal(64 * 1024 * 1024);
-  });
-
   it('rejects the directory of another node and leaves it usable', async () => {
     const machine = new Machine();
     await machine.stop(await machine.start());

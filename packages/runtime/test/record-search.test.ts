@@ -23,7 +23,7 @@ describe('a search for records', () => {
   beforeEach(async () => {
     node = await ReplicaNode.start();
     const { clock, replicas } = node;
-    search = new RecordSearch({ clock, replicas, codecs: {} as Codecs, maxInflatedBytes: 1_000_000 });
+    search = new RecordSearch({ clock, replicas, codecs: {} as Codecs });
     await node.createTopic('t');
     await node.produce('t', batchOf('ann:EU', 'bob:US', 'ann:US'));
     await node.produce('t', batchOf('ann:EU', 'cy:EU'));

@@ -28,7 +28,8 @@ describe('sending scheduled records to __schedules', () => {
     node = await ReplicaNode.start();
     errors = [];
     forwarder = new ScheduleForwarder({
-      ...{ clock: node.clock, limits: { codecs, maxInflatedBytes: 1_000_000 } },
+      clock: node.clock,
+      codecs,
       schedules: { ask: ((call: unknown, request: Request) => ask(call, request)) as Schedules['ask'] },
       onError: (cause) => errors.push((cause as Error).message),
       onFatal: (cause) => {

@@ -42,7 +42,7 @@ describe('a search with indexes', () => {
   beforeEach(async () => {
     node = await ReplicaNode.start();
     const { clock, replicas } = node;
-    search = new RecordSearch({ clock, replicas, codecs, maxInflatedBytes: MIB });
+    search = new RecordSearch({ clock, replicas, codecs });
     topicId = await node.createTopic('t', {
       ...{ replicas: [1, 2], isr: [1], configs: { 'segment.bytes': String(MIB) } },
     });

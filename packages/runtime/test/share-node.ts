@@ -86,7 +86,7 @@ export class ShareNode extends ReplicaNode {
       serve: () => undefined,
     };
     const deadLetters = new DeadLetterWriter({
-      ...{ ...shared, requests, codecs: {} as Codecs, maxInflatedBytes: 1_000_000, replicas: this.replicas },
+      ...{ ...shared, requests, codecs: {} as Codecs, replicas: this.replicas },
     });
     this.#states = new ShareStates({
       ...{ ...shared, requests },
@@ -98,7 +98,7 @@ export class ShareNode extends ReplicaNode {
     });
     this.#partitions = new SharePartitions({
       ...{ ...shared, replicas: this.replicas, states: this.#states, settings: () => this.settings },
-      inspector: new RecordInspector({ clock, codecs: {} as Codecs, maxInflatedBytes: 1_000_000 }),
+      inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
       ...{ deadLetters, writeTimeoutMs: WRITE_TIMEOUT_MS, maxWaitingFetches: 100 },
     });
     this.#partitions.follow();

@@ -40,12 +40,6 @@ import {
 import type { ScheduledRecord } from './schedule-request.ts';
 import type { Delivery } from './schedule-shard.ts';
 
-export interface BatchLimits {
-  readonly codecs: Codecs;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBytes: number;
-}
-
 export interface HiddenBatches {
   readonly ok: true;
   readonly batches: readonly Uint8Array[];
@@ -109,7 +103,7 @@ const hiddenCodec = struct<HiddenRecord>({
 export function hideScheduled(
   requested: readonly { readonly bytes: Uint8Array; readonly mayHide: boolean }[],
   nowMs: TimestampMs,
-  limits: BatchLimits,
+  codecs: Codecs,
 ): HiddenBatches | Failure {
   const batches: Uint8Array[] = [];
   /** Scheduled records of batches with others. */
@@ -119,18 +113,18 @@ export function hideScheduled(
   let compression: CompressionType = 'none';
   for (const { bytes, mayHide } of requested) {
     const header = readBatchHeader(bytes);
-    const hidden = mayHide ? scheduledIn(bytes, nowMs, limits) : new Map<number, HiddenRecord>();
+    const hidden = mayHide ? scheduledIn(bytes, nowMs, codecs) : new Map<number, HiddenRecord>();
     if (isFailure(hidden)) return hidden;
     endsWithGap = hidden.size > 0 && hidden.size < header.recordCount && hidden.has(header.lastOffsetDelta);
     if (hidden.size === 0) batches.push(bytes);
     else if (hidden.size === header.recordCount) {
       const { producerId, producerEpoch, baseSequence, isTransactional, compression } = header;
       const producer = { producerId, producerEpoch, baseSequence, isTransactional, compression };
-      batches.push(controlBatch([...hidden.values()], nowMs, limits, producer));
+      batches.push(controlBatch([...hidden.values()], nowMs, codecs, producer));
     } else {
       const isKept = ({ offset }: { readonly offset: number }): boolean =>
         !hidden.has(offset - header.baseOffset);
-      const rest = compactBatch(bytes, { ...limits, isKept, deleteHorizonMs: NO_LIMIT });
+      const rest = compactBatch(bytes, { codecs, isKept, deleteHorizonMs: NO_LIMIT });
       if (!rest.ok) return rest;
       batches.push(rest.kept === 'some' ? rest.bytes : bytes);
       // Otherwise, the control batch could be larger than a segment.
@@ -144,17 +138,16 @@ export function hideScheduled(
   if (apart.length === 0) return { ok: true, batches, shift: 0 };
   const { length: shift } = apart;
   const records = apart.map((record, at) => ({ ...record, distance: record.distance + shift - at }));
-  return { ok: true, batches: [controlBatch(records, nowMs, limits, { compression }), ...batches], shift };
+  return { ok: true, batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches], shift };
 }
 
 /**
  * Reads a control batch that `hideScheduled` has returned, from the log. A record counts only if its offset has the leader epoch of the control batch,
- * because the log can have been cut between the two. Delays are counted from the append. Errors: those of `RecordCursor`, such as MESSAGE_TOO_LARGE
- * after `max.inflated.batch.bytes` was lowered.
+ * because the log can have been cut between the two. Delays are counted from the append. Errors: those of `RecordCursor`.
  */
-export function readHidden(hidden: Uint8Array, limits: BatchLimits): readonly RequestedRecord[] | Failure {
+export function readHidden(hidden: Uint8Array, codecs: Codecs): readonly RequestedRecord[] | Failure {
   const records: RequestedRecord[] = [];
-  const cursor = new RecordCursor({ ...limits, showControlRecords: true });
+  const cursor = new RecordCursor({ codecs, showControlRecords: true });
   cursor.load(hidden);
   while (cursor.next()) {
     const [key, value] = [cursor.key(), cursor.value()];
@@ -206,11 +199,11 @@ export function checkScheduledSize(payload: Uint8Array): Failure | undefined {
 function scheduledIn(
   batch: Uint8Array,
   nowMs: TimestampMs,
-  limits: BatchLimits,
+  codecs: Codecs,
 ): ReadonlyMap<number, HiddenRecord> | Failure {
   const hidden = new Map<number, HiddenRecord>();
   const { baseOffset, isTransactional, producerId } = readBatchHeader(batch);
-  const cursor = new RecordCursor({ ...limits, checkCrcs: false });
+  const cursor = new RecordCursor({ codecs, checkCrcs: false });
   cursor.load(batch);
   while (cursor.next()) {
     if (cursor.headerCount === 0) continue;
@@ -236,7 +229,7 @@ function scheduledIn(
 function controlBatch(
   records: readonly HiddenRecord[],
   nowMs: TimestampMs,
-  { codecs }: BatchLimits,
+  codecs: Codecs,
   producer: Parameters<BatchBuilder['build']>[0] = {},
 ): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 1_024 });

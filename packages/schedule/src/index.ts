@@ -20,6 +20,5 @@ export {
   hideScheduled,
   MAX_SCHEDULED_BYTES,
   readHidden,
-  type BatchLimits,
   type RequestedRecord,
 } from './hidden-records.ts';

@@ -57,7 +57,7 @@ function appended(...batches: readonly Uint8Array[]): readonly Uint8Array[] {
   const hidden = hideScheduled(
     batches.map((bytes) => ({ bytes, mayHide: true })),
     NOW_MS,
-    limits,
+    codecs,
   );
   if (!hidden.ok) throw new Error(hidden.message);
   let offset = END_OFFSET;
@@ -83,7 +83,7 @@ function read(batches: readonly Uint8Array[]): readonly string[] {
 function hiddenIn(batches: readonly Uint8Array[]): readonly RequestedRecord[] {
   const hidden = batches.filter((batch) => isScheduledBatch(readBatchHeader(batch)));
   return hidden.flatMap((batch) => {
-    const records = readHidden(batch, limits);
+    const records = readHidden(batch, codecs);
     if (isFailure(records)) throw new Error(records.message);
     return records;
   });
@@ -182,18 +182,17 @@ describe('the scheduled records of a batch', () => {
       const bytes = batchOf([{ text: 'a' }, { text: 'x'.repeat(valueBytes), delayMs: 5 }], {
         compression: 'gzip',
       });
-      const large = { codecs, maxInflatedBytes: 100_000_000 };
-      const hidden = hideScheduled([{ bytes, mayHide: true }], NOW_MS, large);
+      const hidden = hideScheduled([{ bytes, mayHide: true }], NOW_MS, codecs);
       // The control batch is compressed, too.
       return hidden.ok ? String(hidden.batches[0]!.length < 100_000) : hidden.error;
     };
     expect([hide(4_000_000), hide(4_200_000)]).to.deep.equal(['true', 'MESSAGE_TOO_LARGE']);
   });
 
-  it('cannot be read if the limit for decompressed batches was lowered', () => {
+  it('cannot be read if their batch cannot be decompressed', () => {
     const [batch] = appended(batchOf([{ text: 'a'.repeat(9_000), delayMs: 5 }], { compression: 'gzip' }));
     const low = { ...codecs, gzip: { ...gzip, decompress: () => failure('MESSAGE_TOO_LARGE') } };
-    expect(readHidden(batch!, { ...limits, codecs: low })).to.include({
+    expect(readHidden(batch!, low)).to.include({
       ok: false,
       error: 'MESSAGE_TOO_LARGE',
     });
@@ -203,7 +202,7 @@ describe('the scheduled records of a batch', () => {
     const due = batchOf([{ text: 'a' }, { text: 'b', delayMs: 0 }]);
     expect(appended(due)).to.deep.equal([due]);
     const bytes = batchOf([{ text: 'a' }, { text: 'b', delayMs: -1 }]);
-    const invalid = hideScheduled([{ bytes, mayHide: true }], NOW_MS, limits);
+    const invalid = hideScheduled([{ bytes, mayHide: true }], NOW_MS, codecs);
     expect(invalid.ok ? '' : invalid.message).to.contain('record 1 of the batch: tidemark.delay.ms is "-1"');
   });
 });

@@ -6,12 +6,9 @@ export interface CleanerSettings {
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: limit for reads and writes together. */
   readonly ioBytesPerSecond: number;
-  /** Maximum size of a decompressed batch, in bytes. */
-  readonly maxInflatedBytes: number;
 }
 
 export const defaultCleanerSettings: CleanerSettings = {
   dedupeBufferBytes: 128 * 1024 * 1024,
   ioBytesPerSecond: Infinity,
-  maxInflatedBytes: 64 * 1024 * 1024,
 };

@@ -153,7 +153,7 @@ export class CleaningPass {
 
   #mapBatch(batch: Uint8Array): void {
     let isFull = false;
-    const fault = forEachRecord(batch, this.#recordRules(), ({ bytes, keyAt, keyLength, offset }) => {
+    const fault = forEachRecord(batch, this.#context, ({ bytes, keyAt, keyLength, offset }) => {
       if (isFull || offset < this.#part.firstDirtyOffset) return;
       // A key that exceeds the whole memory limit is not tracked, and its records are always kept.
       if (keyLength < 0 || !this.#keys.takes(keyLength)) return;
@@ -218,7 +218,7 @@ export class CleaningPass {
     const isDirty = header.lastOffset >= this.#part.firstDirtyOffset;
     const mayPurge = !isDirty && this.#mayPurge(header);
     const compacted = compactBatch(batch, {
-      ...this.#recordRules(),
+      codecs: this.#context.codecs,
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
       renewsHorizon: isDirty,
       isKept: ({ bytes, keyAt, keyLength, offset, isTombstone }) => {
@@ -261,7 +261,7 @@ export class CleaningPass {
       return this.#withoutRecords(batch, header);
     }
     const expiring = compactBatch(batch, {
-      ...this.#recordRules(),
+      codecs: this.#context.codecs,
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
       isExpiring: true,
       isKept: () => true,
@@ -337,9 +337,5 @@ export class CleaningPass {
         if (writing !== undefined) await writing;
       }
     }
-  }
-
-  #recordRules(): { readonly codecs: LogContext['codecs']; readonly maxInflatedBytes: number } {
-    return { codecs: this.#context.codecs, maxInflatedBytes: this.#context.cleaner.maxInflatedBytes };
   }
 }

@@ -18,8 +18,6 @@ import { TermHasher } from './term-hash.ts';
 
 export interface IndexingOptions {
   readonly codecs: Codecs;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBytes: number;
   /** Limits the share of the event loop's time. */
   readonly pace: {
     /** Called when the work begins or continues after a read. */
@@ -79,9 +77,9 @@ class BlockBuilder {
   #endOffset = 0;
   #isUnknown = false;
 
-  constructor(segmentBytes: number, { codecs, maxInflatedBytes }: IndexingOptions) {
+  constructor(segmentBytes: number, { codecs }: IndexingOptions) {
     // The scanner has checked the batches.
-    this.#cursor = new RecordCursor({ codecs, maxInflatedBytes, checkCrcs: false });
+    this.#cursor = new RecordCursor({ codecs, checkCrcs: false });
     this.#density = Math.min(1, maxFilterBytes(segmentBytes) / segmentBytes);
   }
 

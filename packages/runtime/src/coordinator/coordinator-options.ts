@@ -14,8 +14,6 @@ export interface CoordinatorLimits {
   readonly maxUncommittedBytes: number;
   /** Approximate size of one read when a partition is loaded, in bytes. */
   readonly loadChunkBytes: number;
-  /** `max.inflated.batch.bytes`. Coordinators of Tidemark write uncompressed batches. */
-  readonly maxInflatedBatchBytes: number;
   /** `group.coordinator.append.linger.ms`: maximum time to collect records for the next batch while a batch is waiting for its commit. */
   readonly appendLingerMs: number;
   /** Delay between two attempts to read or to remove something, in ms. */
@@ -48,7 +46,6 @@ export const defaultCoordinatorLimits: CoordinatorLimits = {
   maxWaitingBytes: 32 * MIB,
   maxUncommittedBytes: 16 * MIB,
   loadChunkBytes: MIB / 4,
-  maxInflatedBatchBytes: 64 * MIB,
   appendLingerMs: 5,
   retryMs: 1_000,
 };

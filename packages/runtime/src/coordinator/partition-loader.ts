@@ -30,7 +30,7 @@ export async function loadPartition<T extends ShardTypes>(
   const isOver = (): boolean => pauses.isClosed;
   const name = partitionName(partition.topic, partition.index);
   const endOffset = leading.epochStartOffset;
-  const cursor = new RecordCursor({ codecs, maxInflatedBytes: limits.maxInflatedBatchBytes });
+  const cursor = new RecordCursor({ codecs });
   const replay: Take = ({ key, value, offset: at }) => {
     const decoded = shard.decode(key, value);
     if (decoded.ok) shard.replay(decoded.record, at);

@@ -275,8 +275,7 @@ export function scheduleParts(
     ...{ ...shared, coordinator: scheduleCoordinator },
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
-  const limits = { codecs, maxInflatedBytes: config.get('max.inflated.batch.bytes') };
-  const scheduleForwarder = new ScheduleForwarder({ clock, limits, schedules, onError, onFatal });
+  const scheduleForwarder = new ScheduleForwarder({ clock, codecs, schedules, onError, onFatal });
   replicas.followLeaderships(scheduleForwarder);
   replicas.onScheduled((partition, range) => scheduleForwarder.appended(partition, range));
   return { schedules, scheduleCoordinator, scheduleForwarder };
@@ -302,12 +301,11 @@ export function shareParts(
     ...{ ...shared, coordinator: shareStateCoordinator },
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
-  const maxInflatedBytes = config.get('max.inflated.batch.bytes');
-  const deadLetters = new DeadLetterWriter({ ...shared, codecs, maxInflatedBytes, replicas, onError });
+  const deadLetters = new DeadLetterWriter({ ...shared, codecs, replicas, onError });
   const sharePartitions = new SharePartitions({
     ...shares,
     ...{ clock, replicas, states: shareStates, deadLetters, onError, onFatal },
-    inspector: new RecordInspector({ clock, codecs, maxInflatedBytes }),
+    inspector: new RecordInspector({ clock, codecs }),
     settings: (groupId) => shares.settings(metadata.image, groupId),
   });
   sharePartitions.follow();

@@ -12,7 +12,7 @@ import {
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
-import { defaultCleanerSettings, type FolderSettings, type LogConfig } from '@tidemark/log';
+import { type FolderSettings, type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits } from '@tidemark/raft';
 import type { BrokerLifecycleOptions } from '../broker-lifecycle.ts';
 import { defaultCoordinatorLimits, type CoordinatorLimits } from '../coordinator/index.ts';
@@ -82,10 +82,8 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
   const retryBackoffMs = config.get('controller.quorum.retry.backoff.ms');
   const sessionTimeoutMs = config.get('broker.session.timeout.ms');
   const preferred = config.get('controller.quorum.preferred.leader');
-  const maxInflatedBatchBytes = config.get('max.inflated.batch.bytes');
   const coordinatorLimits = {
     ...defaultCoordinatorLimits,
-    maxInflatedBatchBytes,
     appendLingerMs: config.get('group.coordinator.append.linger.ms'),
   };
   return {
@@ -97,8 +95,6 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
       cleaner: {
         dedupeBufferBytes: config.get('log.cleaner.dedupe.buffer.size'),
         ioBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
-        // Stored batches were accepted under an earlier limit, or by a broker with more memory.
-        maxInflatedBytes: Math.max(maxInflatedBatchBytes, defaultCleanerSettings.maxInflatedBytes),
       },
     },
     metadataLog: {
@@ -144,7 +140,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         maxRequestBytes: config.get('queued.max.request.bytes'),
         maxResponseBytes: config.get('queued.max.response.bytes'),
         maxFetchBytes: config.get('fetch.max.bytes'),
-        maxInflatedBatchBytes,
+        maxInflatedBatchBytes: config.get('max.inflated.batch.bytes'),
         maxBatchesPerPartition: 10_000,
         maxWaitingFetches: 10_000,
         maxQueuedForMemory: 10_000,

@@ -39,8 +39,6 @@ export interface DeadLetterWriterOptions {
   readonly self: BrokerId;
   readonly clock: Clock;
   readonly codecs: Codecs;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBytes: number;
   readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
   readonly image: () => MetadataImage;
   readonly replicas: Pick<ReplicaManager, 'produce'>;
@@ -129,7 +127,7 @@ export class DeadLetterWriter {
     origin: DeadLetterOrigin,
     maxBytes: number,
   ): Promise<DeadLetterBatch | Failure> {
-    const { clock, codecs, maxInflatedBytes } = this.#options;
+    const { clock, codecs } = this.#options;
     const outcome = await readPartition(origin.partition, {
       offset: firstOffset as Offset,
       currentLeaderEpoch: undefined,
@@ -145,7 +143,7 @@ export class DeadLetterWriter {
         ? failure('OFFSET_OUT_OF_RANGE', 'the record was deleted')
         : failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
     }
-    const cursor = new RecordCursor({ codecs, maxInflatedBytes });
+    const cursor = new RecordCursor({ codecs });
     cursor.load(part, firstOffset);
     return deadLetterBatch(letter, firstOffset, cursor, origin, clock.wallMs(), maxBytes);
   }

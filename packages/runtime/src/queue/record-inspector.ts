@@ -12,8 +12,6 @@ import { Findings, type RecordRules } from './record-findings.ts';
 export interface RecordInspectorOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBytes: number;
 }
 
 /** Takes about a millisecond. */
@@ -37,9 +35,9 @@ export class RecordInspector {
     const begin = records.inspectFrom;
     // If the settings of the group have changed since the read began, earlier records have to be inspected first.
     if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
-    const { clock, codecs, maxInflatedBytes } = this.#options;
+    const { clock, codecs } = this.#options;
     // The log has checked the batches.
-    const cursor = new RecordCursor({ codecs, maxInflatedBytes, checkCrcs: false });
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
     const findings = new Findings(rules, begin);
     let left = RECORDS_PER_STEP;
     for (const { part, from, to, firstOffset, lastOffset } of batches) {

@@ -139,10 +139,9 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
 
   /** Reads records of this partition, each batch once if the offsets are consecutive. */
   async #payloads(offsets: readonly number[]): Promise<readonly Uint8Array[] | Failure> {
-    const { codecs, limits, partition } = this.options;
+    const { codecs, partition } = this.options;
     // The log has checked the batches.
-    const options = { codecs, maxInflatedBytes: limits.maxInflatedBatchBytes, checkCrcs: false };
-    const cursor = new RecordCursor(options);
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
     const payloads: Uint8Array[] = [];
     let endOffset = -1;
     for (const [at, offset] of offsets.entries()) {

@@ -155,7 +155,7 @@ export class ForwardedPartition implements PartitionWatcher {
     let bytes = 0;
     for (const batch of batchesIn(read)) {
       if (!batchIsControl(batch) || !isScheduledBatch(readBatchHeader(batch))) continue;
-      const found = readHidden(batch, this.#options.limits);
+      const found = readHidden(batch, this.#options.codecs);
       if (isFailure(found)) {
         if (records.length > 0 && (await this.#accept(records)) === undefined) return;
         this.#from = Math.max(from, batchBaseOffset(batch)) as Offset;

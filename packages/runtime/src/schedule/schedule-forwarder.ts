@@ -11,7 +11,7 @@ import {
   type Failure,
   type Offset,
 } from '@tidemark/core';
-import type { BatchLimits } from '@tidemark/schedule';
+import type { Codecs } from '@tidemark/record';
 import type { LeadershipListener, Partition } from '../partition.ts';
 import type { AppendedRange } from './append-times.ts';
 import { ForwardedPartition } from './forwarded-partition.ts';
@@ -19,7 +19,7 @@ import type { Schedules } from './schedules.ts';
 
 export interface ScheduleForwarderOptions {
   readonly clock: Clock;
-  readonly limits: BatchLimits;
+  readonly codecs: Codecs;
   readonly schedules: Pick<Schedules, 'ask'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;

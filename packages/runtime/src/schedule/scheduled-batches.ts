@@ -1,8 +1,8 @@
 // Hides the scheduled records of a produce request before it is appended.
 
 import { failure, type Failure, type TimestampMs } from '@tidemark/core';
-import { readBatchHeader, type ValidatedBatch } from '@tidemark/record';
-import { hideScheduled, type BatchLimits } from '@tidemark/schedule';
+import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
+import { hideScheduled } from '@tidemark/schedule';
 
 /** What is appended to the log for a partition of a produce request. */
 export interface ProducedBatches {
@@ -18,7 +18,7 @@ export function withoutScheduled(
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],
   nowMs: TimestampMs,
-  limits: BatchLimits,
+  codecs: Codecs,
 ): ProducedBatches | Failure {
   const [first] = batches;
   if (batches.some(({ producerId }) => producerId !== first!.producerId)) {
@@ -28,7 +28,7 @@ export function withoutScheduled(
     bytes: bytes.subarray(at, at + sizeBytes),
     mayHide: hasMarkedHeader,
   }));
-  const hidden = hideScheduled(requested, nowMs, limits);
+  const hidden = hideScheduled(requested, nowMs, codecs);
   if (!hidden.ok) return hidden;
   const joined = new Uint8Array(hidden.batches.reduce((sum, { length }) => sum + length, 0));
   const appended: ValidatedBatch[] = [];

@@ -28,8 +28,6 @@ import { SearchPage } from './search-page.ts';
 export interface RecordSearchOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBytes: number;
   readonly replicas: Pick<ReplicaManager, 'findPartition'> & {
     readonly responseBudget: Pick<ByteBudget, 'take'>;
   };
@@ -97,10 +95,10 @@ export class RecordSearch {
 
   /** Searches until the page or the time is over. */
   async #run(request: RecordSearchRequest, page: SearchPage, pace: Pace): Promise<Failure | undefined> {
-    const { clock, codecs, maxInflatedBytes } = this.#options;
+    const { clock, codecs } = this.#options;
     const endMs = clock.monotonicMs() + SEARCH_MS;
     // The log has checked the batches.
-    const cursor = new RecordCursor({ codecs, maxInflatedBytes, checkCrcs: false });
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
     while (!page.isOver() && clock.monotonicMs() < endMs && !request.isCancelled()) {
       const partition = this.#options.replicas.findPartition(request.address);
       if (isFailure(partition)) return partition;

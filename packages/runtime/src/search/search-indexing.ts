@@ -19,7 +19,7 @@ interface Request {
 
 export class SearchIndexing {
   readonly #clock: Clock;
-  readonly #options: { readonly codecs: Codecs; readonly maxInflatedBytes: number };
+  readonly #options: { readonly codecs: Codecs };
   /** Includes the one that is being worked on. */
   readonly #waiting: Request[] = [];
   #isRunning = false;
@@ -29,8 +29,6 @@ export class SearchIndexing {
     clock: Clock,
     options: {
       readonly codecs: Codecs;
-      /** `max.inflated.batch.bytes` */
-      readonly maxInflatedBytes: number;
     },
   ) {
     this.#clock = clock;

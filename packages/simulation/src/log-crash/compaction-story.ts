@@ -58,7 +58,7 @@ export async function openCompacted(
     codecs: storyCodecs,
     directory: 'logs',
     tailBytes: 0,
-    cleaner: { dedupeBufferBytes: 220, ioBytesPerSecond: Infinity, maxInflatedBytes: 1 << 20 },
+    cleaner: { dedupeBufferBytes: 220, ioBytesPerSecond: Infinity },
     onOffline,
   });
   return { folder, log: await folder.openPartition(PARTITION, TOPIC_ID, config) };

@@ -91,10 +91,7 @@ function decoded(
   allowance: DecodeAllowance,
 ): FetchAnswer {
   if (allowance.leftBytes <= 0) return { ...answer, parts: NO_PARTS, sizeBytes: 0, records: [] };
-  const cursor = new RecordCursor({
-    codecs: context.codecs,
-    maxInflatedBytes: context.config.get('max.inflated.batch.bytes'),
-  });
+  const cursor = new RecordCursor({ codecs: context.codecs });
   const records: FetchedRecordAnswer[] = [];
   const filter = new AbortedFilter(answer.abortedTransactions);
   cursor.load(joinBytes(answer.parts, answer.sizeBytes), wire.fetchOffset, filter);

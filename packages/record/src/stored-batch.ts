@@ -1,0 +1,18 @@
+// Decompresses batches that a broker has accepted. `max.inflated.batch.bytes` applies only to new batches: it may have been lowered since, and
+// differs between brokers. Contract: a batch that any value of that setting has admitted can be read.
+
+import type { CompressionCodec, Inflated } from './compression-type.ts';
+
+/**
+ * The last limit is the maximum of the setting. Codecs may allocate up to their limit if the data does not declare its size, so a higher
+ * one is used only for a batch that needs it. The first one is the default of the setting.
+ */
+const LIMITS = [2 ** 26, 2 ** 28, 2 ** 30, 2 ** 31 - 1] as const;
+
+/** Errors: those of `CompressionCodec.decompress`. */
+export function decompressStored(codec: CompressionCodec, bytes: Uint8Array): Inflated {
+  for (let at = 0; ; at++) {
+    const inflated = codec.decompress(bytes, LIMITS[at]!);
+    if (inflated.ok || inflated.error !== 'MESSAGE_TOO_LARGE' || at === LIMITS.length - 1) return inflated;
+  }
+}
