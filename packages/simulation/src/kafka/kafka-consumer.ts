@@ -45,12 +45,16 @@ interface Assigned extends TopicPartition {
 interface Source {
   readonly session: ClientFetchSession;
   readonly fairness: FetchFairness;
+  /** Responses in a row that came late, although a limit had kept records out of them. */
+  delays: number;
   isBusy: boolean;
 }
 
 /** The first with zstd, the first with tagged fields, and one with topic IDs. */
 const FETCH_VERSIONS = [10, 12, 17];
 const MAX_WAIT_MS = 200;
+/** A fault that has just ended can still delay a few responses. */
+const MAX_DELAYS = 3;
 /** Java's consumer throws an exception for all other errors of a partition. */
 const RETRIED_ERRORS: ReadonlySet<ErrorName> = new Set([
   'NOT_LEADER_OR_FOLLOWER',
@@ -126,6 +130,7 @@ export class KafkaConsumer {
     const source = this.#sourceOf(broker);
     source.isBusy = true;
     const request = this.#request(source.session, positions);
+    const sentAtMs = client.world.clock.monotonicMs();
     const response = await client.send(
       broker,
       kafkaApis.fetch,
@@ -136,6 +141,7 @@ export class KafkaConsumer {
     for (const { name } of positions) this.#assigned.get(name)!.isBusy = false;
     if (response?.errorCode === 0) {
       source.session.succeeded(response.sessionId);
+      const ends = positions.map(({ name }) => this.#assigned.get(name)!.end?.offset ?? 0);
       const turns = positions.map((position) => {
         const result = response.responses
           .filter(({ topic, topicId }) => topic === position.topic || topicId === position.leader.topicId)
@@ -144,6 +150,16 @@ export class KafkaConsumer {
         return this.#take(position, result);
       });
       source.fairness.response(turns);
+      const hasLeftBacklog = turns.some(
+        ({ partition, hasBacklog, isServed }, at) =>
+          hasBacklog && isServed && this.#assigned.get(partition)!.offset < ends[at]!,
+      );
+      const hasWaited = client.world.clock.monotonicMs() - sentAtMs >= MAX_WAIT_MS;
+      source.delays = this.#isCalm && hasLeftBacklog && hasWaited ? source.delays + 1 : 0;
+      if (source.delays > MAX_DELAYS) {
+        const what = `${source.delays} fetches in a row waited ${MAX_WAIT_MS} ms despite a backlog`;
+        client.world.violations.report('delayed-backlog', `${client.name} at broker ${broker}: ${what}`);
+      }
       const { pauseMs } = this.#options;
       if (!this.#isCalm && pauseMs > 0) await client.sleep(client.prng.below(2 * pauseMs));
     } else {
@@ -163,8 +179,7 @@ export class KafkaConsumer {
       sessionId,
       sessionEpoch,
       maxWaitMs: MAX_WAIT_MS,
-      // With a backlog and a minimum that no response reaches, every fetch would wait.
-      minBytes: this.#isCalm ? 1 : minBytes,
+      minBytes,
       maxBytes,
       isolationLevel: isCommittedOnly ? 1 : 0,
       // To keep the order of the partitions, Java names a topic as often as needed, too.
@@ -235,7 +250,12 @@ export class KafkaConsumer {
     if (source === undefined) {
       const { name, world } = this.#client;
       const fairness = new FetchFairness(world.violations.report, `${name} at broker ${broker}`);
-      source = { session: new ClientFetchSession(this.#options.hasSessions), fairness, isBusy: false };
+      source = {
+        session: new ClientFetchSession(this.#options.hasSessions),
+        fairness,
+        delays: 0,
+        isBusy: false,
+      };
       this.#sources.set(broker, source);
     }
     return source;

@@ -40,6 +40,13 @@ const mutants: readonly Mutant[] = [
     expected: ['starved-partition'],
   },
   {
+    name: 'Kafka: Fetch waits for minBytes although it has a backlog',
+    file: 'runtime/dist/fetch.js',
+    find: 'missing <= 0 || hasBacklog ||',
+    replace: 'missing <= 0 ||',
+    expected: ['delayed-backlog'],
+  },
+  {
     name: 'Kafka: OffsetCommit drops an error that applies to all partitions',
     file: 'kafka/dist/requests/groups/offset-results.js',
     find: 'errorCode(error ?? results',

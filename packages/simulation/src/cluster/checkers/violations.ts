@@ -82,6 +82,8 @@ export const checkerNames = [
   'wrong-dead-letter',
   /** A partition with a backlog got nothing in many responses that served other partitions. */
   'starved-partition',
+  /** Without any fault, fetches waited for `minBytes` although their partitions had more than a response can hold. */
+  'delayed-backlog',
   /** A batch in a log or a response cannot be decompressed or parsed. */
   'unreadable-batch',
   /** A response of the Kafka listener is out of order or incomplete. */
