@@ -146,13 +146,17 @@ export class ShareNode extends ReplicaNode {
   }
 
   /** Starts a fetch. `text` is what it has returned so far. */
-  take(member: string, { maxWaitMs = 0, maxRecords = 500, endsFormerLocks = false } = {}): Taking {
+  take(
+    member: string,
+    { maxWaitMs = 0, minBytes = 1, maxRecords = 500, endsFormerLocks = false } = {},
+  ): Taking {
     const leader = this.shares.find('g', at('t'));
     if (isFailure(leader)) return { text: leader.error, cancel: () => undefined };
     const fetching = this.shares.fetch({
       ...{
         member,
         maxWaitMs,
+        minBytes,
         maxRecords,
         partitions: [leader],
         maxBytes: 1_000_000,

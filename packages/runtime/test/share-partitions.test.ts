@@ -20,6 +20,50 @@ describe('the leader of a partition with a share group', () => {
   });
   afterEach(() => node.close());
 
+  describe('and a member that sets minBytes', () => {
+    const waiting = { minBytes: 1_000, maxWaitMs: 5_000 };
+
+    it('waits until the log has that much, or the time is over', async () => {
+      const first = node.take('x', waiting);
+      await node.clock.advance(1_000);
+      expect(first.text).equal(undefined);
+      await node.write('d'.repeat(1_000));
+      await node.clock.advance(100);
+      expect(first.text).equal('0-3 #1');
+      await node.write('e');
+      const second = node.take('x', waiting);
+      await node.clock.advance(4_900);
+      expect(second.text).equal(undefined);
+      await node.clock.advance(200);
+      expect(second.text).equal('4-4 #1');
+      expect(node.replicas.responseBudget.usedBytes).equal(0);
+    });
+
+    it('does not wait with a backlog, even if the response is smaller', async () => {
+      await node.write('d'.repeat(1_000));
+      const taking = node.take('x', { ...waiting, maxRecords: 1 });
+      await node.clock.advance(100);
+      expect(taking.text).equal('0-1 #1');
+    });
+
+    it('locks nothing while it waits, or after it has disconnected', async () => {
+      const taking = node.take('x', waiting);
+      await node.clock.advance(100);
+      expect(await node.took('y', 1)).equal('0-1 #1');
+      taking.cancel();
+      await node.clock.advance(100);
+      expect([taking.text, await node.took('y')]).deep.equal(['', '2-2 #1']);
+    });
+
+    it('responds when another broker becomes the leader', async () => {
+      const taking = node.take('x', waiting);
+      await node.clock.advance(100);
+      node.lead(2);
+      await node.clock.advance(100);
+      expect(taking.text).equal('NOT_LEADER_OR_FOLLOWER');
+    });
+  });
+
   it('sends records only after their delivery is stored', async () => {
     expect(await node.took('x', 1)).equal('0-1 #1');
     node.store(false);

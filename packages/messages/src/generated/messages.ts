@@ -3617,6 +3617,7 @@ export interface ShareFetchRequest {
   'exact'?: (boolean);
   'endsFormerLocks'?: (boolean);
   'withMarkers'?: (boolean);
+  'minBytes'?: (number);
 }
 
 export interface ShareFetchRequestOutput {
@@ -3629,6 +3630,7 @@ export interface ShareFetchRequestOutput {
   'exact': (boolean);
   'endsFormerLocks': (boolean);
   'withMarkers': (boolean);
+  'minBytes': (number);
 }
 
 export interface ShareFetchResponse {

@@ -4,11 +4,15 @@
 
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import type { ByteBudget } from '../byte-budget.ts';
+import { sizeOf as fetchedBytes } from '../fetch.ts';
+import type { ReplicaManager } from '../replica-manager.ts';
 import type { Delivery, DeliveryWish, SharePartitionLeader } from './share-partition-leader.ts';
 
 export interface ShareFetchRequest extends DeliveryWish {
   readonly member: string;
   readonly maxWaitMs: number;
+  /** Bytes that the logs should have from the next records of the group on, before any is taken. Default: 1. */
+  readonly minBytes?: number;
   readonly partitions: readonly SharePartitionLeader[];
 }
 
@@ -32,6 +36,7 @@ const OVERLOADED = failure(
 
 export class ShareFetchPath {
   readonly #clock: Clock;
+  readonly #replicas: Pick<ReplicaManager, 'fetch'>;
   readonly #responses: ByteBudget;
   readonly #maxWaiting: number;
   /** Ends the wait of each waiting request. */
@@ -45,9 +50,10 @@ export class ShareFetchPath {
   #isClosed = false;
 
   /** `maxWaiting` limits the number of waiting requests. Further ones are answered at once. */
-  constructor(clock: Clock, responses: ByteBudget, maxWaiting: number) {
+  constructor(clock: Clock, replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget'>, maxWaiting: number) {
     this.#clock = clock;
-    this.#responses = responses;
+    this.#replicas = replicas;
+    this.#responses = replicas.responseBudget;
     this.#maxWaiting = maxWaiting;
   }
 
@@ -67,8 +73,12 @@ export class ShareFetchPath {
   }
 
   async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchAnswer> {
-    const { partitions, maxWaitMs } = request;
+    const { partitions, maxWaitMs, minBytes = 1 } = request;
     const endMs = this.#clock.monotonicMs() + maxWaitMs;
+    if (minBytes > 1 && maxWaitMs > 0) {
+      await this.#accumulate(request, minBytes, endMs, wait);
+      if (wait.isCancelled) return partitions.map(() => NOTHING);
+    }
     for (;;) {
       const seen = availabilities(partitions);
       const results = await this.#take(request);
@@ -79,6 +89,26 @@ export class ShareFetchPath {
       // Otherwise, something has changed during the attempt.
       if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
     }
+  }
+
+  /** Waits like an ordinary fetch at the next records of the group, so that a backlog never waits, and no lock runs out meanwhile. */
+  async #accumulate(request: ShareFetchRequest, minBytes: number, endMs: number, wait: Wait): Promise<void> {
+    const reads = await Promise.all(request.partitions.map((each) => each.nextRead(request.member, request)));
+    if (!reads.every((read) => read !== undefined) || wait.isCancelled) return;
+    const fetching = this.#replicas.fetch({
+      partitions: reads.map((read) => ({
+        ...read,
+        currentLeaderEpoch: undefined,
+        maxBytes: PARTITION_BYTES,
+      })),
+      isolationLevel: reads[0]?.isolationLevel,
+      minBytes,
+      maxBytes: Math.min(minBytes, request.maxBytes),
+      maxWaitMs: endMs - this.#clock.monotonicMs(),
+    });
+    wait.end = () => fetching.cancel();
+    const fetched = await fetching.answer;
+    if (!isFailure(fetched)) this.#responses.giveBack(fetchedBytes(fetched.outcomes));
   }
 
   async #take({ member, partitions, ...wish }: ShareFetchRequest): Promise<ShareFetchAnswer> {

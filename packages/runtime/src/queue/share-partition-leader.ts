@@ -10,6 +10,7 @@ import {
   isFailure,
   type Clock,
   type Failure,
+  type Offset,
   type ShardTime,
   type TopicName,
 } from '@tidemark/core';
@@ -27,6 +28,7 @@ import type { PartitionWatcher } from '../fetch-purgatory.ts';
 import type { Partition } from '../partition.ts';
 import { Pauses } from '../pauses.ts';
 import type { LeadingReplica } from '../replica/leading-replica.ts';
+import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
 import { PendingDeadLetters } from './pending-dead-letters.ts';
@@ -63,6 +65,12 @@ export interface DeliveryWish {
   readonly endsFormerLocks: boolean;
   /** The member gets transaction markers, too, unless the group inspects its records. */
   readonly withMarkers: boolean;
+}
+
+export interface NextRead {
+  readonly address: PartitionAddress;
+  readonly fetchOffset: Offset;
+  readonly isolationLevel: ShareGroupSettings['isolationLevel'];
 }
 
 /** The state of one record. */
@@ -167,6 +175,20 @@ export class SharePartitionLeader implements PartitionWatcher {
     const read = this.#turn.then(() => this.#read(member, wish));
     this.#turn = read;
     return read;
+  }
+
+  /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
+  async nextRead(member: string, { endsFormerLocks }: DeliveryWish): Promise<NextRead | undefined> {
+    if ((await this.#ready(member, endsFormerLocks)) !== undefined) return undefined;
+    const { topic, topicId, index } = this.#options.partition;
+    const { nextOffset } = this.#records!;
+    if (nextOffset === undefined) return undefined;
+    const { isolationLevel } = this.#groupSettings;
+    return {
+      address: { topic, topicId, partition: index },
+      fetchOffset: nextOffset as Offset,
+      isolationLevel,
+    };
   }
 
   /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */

@@ -18,7 +18,7 @@ import type { ShareStates } from './share-states.ts';
 
 export interface SharePartitionsOptions {
   readonly clock: Clock;
-  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'followLeaderships' | 'responseBudget'>;
+  readonly replicas: Pick<ReplicaManager, 'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget'>;
   readonly states: Pick<ShareStates, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'inspect'>;
@@ -58,7 +58,7 @@ export class SharePartitions implements LeadershipListener {
   constructor(options: SharePartitionsOptions) {
     const { clock, replicas, maxWaitingFetches, onError } = options;
     this.#options = options;
-    this.#fetches = new ShareFetchPath(clock, replicas.responseBudget, maxWaitingFetches);
+    this.#fetches = new ShareFetchPath(clock, replicas, maxWaitingFetches);
     this.#idle = new PeriodicTask(
       clock,
       IDLE_MS,

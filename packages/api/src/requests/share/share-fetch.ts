@@ -52,6 +52,7 @@ export const shareFetch = defineRequest({
       async (partitions) => {
         const fetching = context.sharePartitions.fetch({
           ...{ partitions, member: memberId, maxRecords, maxBytes, isExact, endsFormerLocks, withMarkers },
+          minBytes: request.minBytes,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
           maxWaitMs:
             partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
@@ -77,6 +78,7 @@ export const shareFetch = defineRequest({
 function checkLimits(request: ShareFetchRequestOutput): void {
   for (const [name, value] of [
     ['max_wait_ms', request.maxWaitMs],
+    ['min_bytes', request.minBytes],
     ['max_bytes', request.maxBytes],
     ['max_records', request.maxRecords],
   ] as const) {

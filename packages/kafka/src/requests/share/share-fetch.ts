@@ -112,6 +112,7 @@ async function fetch(
   if (partitions.length === 0 || maxBytes <= 0 || maxRecords <= 0) return NO_RECORDS;
   return run(requests.shareFetch, {
     ...{ groupId, memberId, partitions: [...partitions], maxWaitMs, maxBytes, maxRecords },
+    minBytes: Math.max(0, request.minBytes),
     exact: request.shareAcquireMode === RECORD_LIMIT,
     // Kafka's clients give up what they have received from an earlier leader.
     endsFormerLocks: true,
