@@ -4,6 +4,8 @@ import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/messages/index.ts';
 import { itemLimit } from '../src/server/item-limit.ts';
+import { WireReader } from '../src/wire/reader.ts';
+import { WireWriter } from '../src/wire/writer.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 const times = <T>(length: number, item: (at: number) => T): T[] =>
@@ -128,6 +130,18 @@ describe('large requests of Kafka clients', () => {
   });
 
   it('may reassign every partition of the cluster', () => {
-    expect(itemLimit(apis.alterPartitionReassignments.key, 100_000)).above(100_000 * 5);
+    expect(itemLimit(apis.alterPartitionReassignments.key, 100_000).max).above(100_000 * 5);
+  });
+
+  it('may name more partitions than topics in OffsetFetch, because topics take more memory', () => {
+    const read = (topics: readonly { name: string; partitionIndexes: number[] }[]) => () => {
+      const writer = new WireWriter();
+      apis.offsetFetch.request.write(writer, 7, { groupId: 'g', topics, requireStable: false });
+      const reader = new WireReader(Buffer.concat(writer.finish()));
+      reader.limitItems(itemLimit(apis.offsetFetch.key, 0));
+      apis.offsetFetch.request.read(reader, 7);
+    };
+    expect(read([{ name: 't', partitionIndexes: times(900_000, (at) => at) }])).not.to.throw();
+    expect(read(times(200_001, () => ({ name: 't', partitionIndexes: [] })))).to.throw('more than 200000');
   });
 });

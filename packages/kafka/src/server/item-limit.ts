@@ -2,14 +2,19 @@
 // that names every partition always fits.
 
 import { offsetFetch } from '../messages/offset-fetch.ts';
-import { MAX_ITEMS } from '../wire/reader.ts';
+import { MAX_ITEMS, type ItemLimit } from '../wire/reader.ts';
 
 /** A reassignment has the most elements: the topic, the partition and its replicas. */
 const ITEMS_PER_PARTITION = 8;
-/** Lag monitors ask for the partitions of all groups at once. The elements are numbers, and the handler lets other requests run in between. */
-const MAX_OFFSET_FETCH_ITEMS = 1_000_000;
+/**
+ * Lag monitors ask for the partitions of all groups at once. The handler works through the partition numbers in slices, so they take a
+ * fraction of the memory of a topic or a group.
+ */
+const OFFSET_FETCH_PARTITION_WEIGHT = 1 / 5;
 
-export function itemLimit(apiKey: number, clusterPartitions: number): number {
-  const base = apiKey === offsetFetch.key ? MAX_OFFSET_FETCH_ITEMS : MAX_ITEMS;
-  return base + ITEMS_PER_PARTITION * clusterPartitions;
+export function itemLimit(apiKey: number, clusterPartitions: number): ItemLimit {
+  return {
+    max: MAX_ITEMS + ITEMS_PER_PARTITION * clusterPartitions,
+    numberWeight: apiKey === offsetFetch.key ? OFFSET_FETCH_PARTITION_WEIGHT : 1,
+  };
 }

@@ -14,6 +14,14 @@ export class WireError extends Error {
  */
 export const MAX_ITEMS = 200_000;
 
+export interface ItemLimit {
+  readonly max: number;
+  /** The share of an element that one number in an array counts for, up to 1. */
+  readonly numberWeight: number;
+}
+
+const DEFAULT_LIMIT: ItemLimit = { max: MAX_ITEMS, numberWeight: 1 };
+
 /** The text form of a UUID of 16 zero bytes. */
 export const ZERO_UUID = 'A'.repeat(22);
 
@@ -24,9 +32,9 @@ export class WireReader {
   readonly #end: number;
   #at: number;
   /** Shared by all parts of a message. */
-  readonly #items: { count: number; max: number };
+  readonly #items: { count: number; limit: ItemLimit };
 
-  constructor(bytes: Buffer, items = { count: 0, max: MAX_ITEMS }) {
+  constructor(bytes: Buffer, items = { count: 0, limit: DEFAULT_LIMIT }) {
     this.#bytes = bytes;
     this.#at = 0;
     this.#end = bytes.length;
@@ -128,17 +136,17 @@ export class WireReader {
   }
 
   /** Replaces `MAX_ITEMS` for this message. */
-  limitItems(max: number): void {
-    this.#items.max = max;
+  limitItems(limit: ItemLimit): void {
+    this.#items.limit = limit;
   }
 
   /** Checks the length of an array before it is allocated. Each element takes at least one byte. */
-  count(length: number): number {
+  count(length: number, areNumbers = false): number {
     if (length > this.remaining)
       throw new WireError(`an array of ${length} elements does not fit the message`);
-    this.#items.count += length;
-    if (this.#items.count > this.#items.max)
-      throw new WireError(`the message has more than ${this.#items.max} elements: split it`);
+    const { max, numberWeight } = this.#items.limit;
+    this.#items.count += areNumbers ? length * numberWeight : length;
+    if (this.#items.count > max) throw new WireError(`the message has more than ${max} elements: split it`);
     return length;
   }
 }

@@ -288,11 +288,12 @@ export function array<R, S>(element: Field<R, S>): Field<readonly R[], readonly 
     { type: 'array', element },
     (version, isFlexible, isNullable) => {
       const codec = element.codecOf(version, isFlexible, false);
+      const areNumbers = element.shape.type === 'int32';
       return withLength<readonly R[], readonly S[]>(
         false,
         (reader, length) => {
           const values: R[] = [];
-          for (let left = reader.count(length); left > 0; left--) values.push(codec.read(reader));
+          for (let left = reader.count(length, areNumbers); left > 0; left--) values.push(codec.read(reader));
           return values;
         },
         (writer, values, writeLength) => {

@@ -65,11 +65,11 @@ const unstable = ({ topic, topicId, partition }: ServedOffset): CommittedOffset 
 });
 
 function offsetAnswer(served: ServedOffset): CommittedOffset {
-  const { topic, topicId, partition, committed, startsAtBeginning, refused } = served;
-  const place = { topic, topicId: topicId ?? '', partition };
-  if (refused !== undefined) return { ...place, offset: -1, error: failureDetail(refused) };
-  if (committed === undefined) return { ...place, offset: -1, startsAtBeginning };
+  const { topic, topicId = '', partition, committed, startsAtBeginning, refused } = served;
+  if (refused !== undefined) return { topic, topicId, partition, offset: -1, error: failureDetail(refused) };
+  if (committed === undefined) return { topic, topicId, partition, offset: -1, startsAtBeginning };
   const { offset, leaderEpoch, metadata, commitTimestampMs } = committed;
-  const answer = { ...place, offset, metadata, commitTimestampMs };
-  return leaderEpoch < 0 ? answer : { ...answer, leaderEpoch };
+  return leaderEpoch < 0
+    ? { topic, topicId, partition, offset, metadata, commitTimestampMs }
+    : { topic, topicId, partition, offset, leaderEpoch, metadata, commitTimestampMs };
 }

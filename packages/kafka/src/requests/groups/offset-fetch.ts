@@ -92,7 +92,9 @@ function groupAnswer(group: Group, { error, offsets = [] }: FetchOffsetsResponse
     groupId: group.groupId,
     errorCode: codeOf(error),
     topics: topics.map(({ first, partitions }) => ({
-      ...{ name: first.topic ?? '', topicId: first.topicId ?? '', partitions },
+      name: first.topic ?? '',
+      topicId: first.topicId ?? '',
+      partitions,
     })),
   };
 }
