@@ -44,6 +44,54 @@ describe('AclAuthorizer', () => {
     expect(explain('b')).to.deep.equal(['no-acl-found', undefined]);
   });
 
+  describe('for internal topics', () => {
+    const internal = ['__consumer_offsets', '__transaction_state', '__share_group_state', '__schedules'];
+    const onTopic = (name: string, rest: Partial<AclBinding> = {}): AclBinding =>
+      binding(name, { resourceType: 'topic', patternType: 'literal', ...rest });
+    const allowed = (some: AclAuthorizer, name: string): readonly string[] =>
+      (['read', 'write', 'delete', 'describe', 'describe-configs', 'alter-configs'] as const).filter(
+        (operation) => some.allows(caller, operation, 'topic', name),
+      );
+    const ADMINISTRATION = ['describe', 'describe-configs', 'alter-configs'];
+
+    it('gives no access to their records by a wildcard or a prefix', () => {
+      for (const name of internal) {
+        for (const pattern of [
+          onTopic('*'),
+          onTopic('_', { patternType: 'prefixed' }),
+          onTopic(name, { patternType: 'prefixed' }),
+        ]) {
+          expect(allowed(authorizer(pattern), name)).to.deep.equal([]);
+          expect(allowed(authorizer(pattern), `${name}2`)).to.deep.equal(['read', 'describe']);
+          expect(allowed(authorizer({ ...pattern, operation: 'all' }), name)).to.deep.equal(ADMINISTRATION);
+        }
+        expect(authorizer(onTopic('*')).explain(caller, 'read', 'topic', name).reason).to.equal(
+          'internal-topic',
+        );
+      }
+    });
+
+    it('gives none if no ACL is found, except to super users', () => {
+      const open = new AclAuthorizer({
+        access: () => MetadataImage.empty().access,
+        superUsers: ['User:root'],
+        allowIfNoAclFound: true,
+      });
+      for (const name of internal) {
+        expect(allowed(open, name)).to.deep.equal(ADMINISTRATION);
+        expect(open.allows({ ...caller, principal: 'User:root' }, 'read', 'topic', name)).to.equal(true);
+      }
+    });
+
+    it('accepts an ACL with the exact name, unless a wildcard denies the operation', () => {
+      for (const name of internal) {
+        expect(allowed(authorizer(onTopic(name)), name)).to.deep.equal(['read', 'describe']);
+        const denied = authorizer(onTopic(name), onTopic('*', { permission: 'deny' }));
+        expect(allowed(denied, name)).to.deep.equal(['describe']);
+      }
+    });
+  });
+
   it('authorizes 64 names of 16,000 characters within 2 s', () => {
     const some = authorizer(binding('app-'));
     const startedMs = performance.now();

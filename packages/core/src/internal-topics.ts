@@ -1,4 +1,4 @@
-// Internal topics. Clients may read them, but only brokers create, write or delete them.
+// Internal topics. Clients may read them (with an authorizer, only by an ACL with the exact name), but only brokers create, write or delete them.
 
 import type { TopicName } from './ids.ts';
 

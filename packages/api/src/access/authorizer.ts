@@ -1,9 +1,18 @@
 // Checks ACLs like Kafka's StandardAuthorizer. Super users may do everything. Other principals need an ACL that allows the operation and
 // none that denies it. Resources without ACLs are denied unless `allow.everyone.if.no.acl.found` is set. Permission to read, write, delete
 // or alter a resource includes permission to describe it.
+//
+// Unlike in Kafka, the records of an internal topic need an ACL with its exact name. They belong to other topics, groups and transactional
+// IDs, whose ACLs a wildcard would bypass.
 
 import type { AccessImage, AclBinding, MetadataImage } from '@tidemark/controller';
-import { type AclOperation, type AclResourceType, type BrokerConfig, principalsOf } from '@tidemark/core';
+import {
+  type AclOperation,
+  type AclResourceType,
+  type BrokerConfig,
+  isInternalTopic,
+  principalsOf,
+} from '@tidemark/core';
 import type { Caller } from './caller.ts';
 
 /** The reason why a call is allowed or denied. `acl` is the deciding ACL, if there is one. */
@@ -15,7 +24,8 @@ export interface AccessDecision {
     | 'allowed-by-acl'
     | 'denied-by-acl'
     | 'no-acl-allows'
-    | 'no-acl-found';
+    | 'no-acl-found'
+    | 'internal-topic';
   readonly acl?: AclBinding;
 }
 
@@ -44,6 +54,10 @@ const IMPLIED_BY: Partial<Readonly<Record<AclOperation, readonly AclOperation[]>
   describe: ['read', 'write', 'delete', 'alter'],
   'describe-configs': ['alter-configs'],
 };
+
+/** True if only an ACL with the exact name of the resource can allow the operation. */
+export const needsExactAcl = (operation: AclOperation, type: AclResourceType, name: string): boolean =>
+  type === 'topic' && isInternalTopic(name) && ['read', 'write', 'delete'].includes(operation);
 
 /** Maximum number of cached decisions. The cache is cleared when an ACL changes. */
 const MAX_REMEMBERED = 50_000;
@@ -127,15 +141,22 @@ export class AclAuthorizer implements Authorizer {
 
   #decide(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): AccessDecision {
     const found = this.#matching(type, name);
-    if (found.length === 0) return { allowed: this.#options.allowIfNoAclFound, reason: 'no-acl-found' };
+    const isInternal = needsExactAcl(operation, type, name);
+    if (found.length === 0 && !isInternal) {
+      return { allowed: this.#options.allowIfNoAclFound, reason: 'no-acl-found' };
+    }
     const mine = found.filter((acl) => concerns(acl, caller));
     const denying = mine.find((acl) => acl.permission === 'deny' && isFor(acl, operation));
     if (denying !== undefined) return { allowed: false, reason: 'denied-by-acl', acl: denying };
     const wanted = [operation, ...(IMPLIED_BY[operation] ?? [])];
+    const grants = (acl: AclBinding, each: AclOperation): boolean =>
+      isFor(acl, each) &&
+      (!needsExactAcl(each, type, name) || (acl.patternType === 'literal' && acl.resourceName === name));
     const allowing = mine.find(
-      (acl) => acl.permission === 'allow' && wanted.some((each) => isFor(acl, each)),
+      (acl) => acl.permission === 'allow' && wanted.some((each) => grants(acl, each)),
     );
-    if (allowing === undefined) return { allowed: false, reason: 'no-acl-allows' };
+    if (allowing === undefined)
+      return { allowed: false, reason: isInternal ? 'internal-topic' : 'no-acl-allows' };
     return { allowed: true, reason: 'allowed-by-acl', acl: allowing };
   }
 

@@ -2,6 +2,7 @@
 // sent or may describe.
 
 import type { AclOperation, AclResourceType } from '@tidemark/core';
+import { needsExactAcl } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
 const actions: Readonly<Record<AclOperation, string>> = {
@@ -28,7 +29,9 @@ export function refusalText(
   type: AclResourceType,
   resource?: string,
 ): string {
-  return `${principal} may not ${actions[operation]} ${resourceText(type, resource)}`;
+  const text = `${principal} may not ${actions[operation]} ${resourceText(type, resource)}`;
+  if (!needsExactAcl(operation, type, resource ?? '')) return text;
+  return `${text}: an internal topic needs an ACL with its exact name`;
 }
 
 function resourceText(type: AclResourceType, name: string | undefined): string {

@@ -56,7 +56,7 @@ export interface AccessQuestion {
 
 export interface AccessAnswer {
   readonly allowed: boolean;
-  /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows or no-acl-found. */
+  /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found or internal-topic. */
   readonly reason: string;
   /** The ACL that decides, if any. */
   readonly acl?: AclEntry | undefined;

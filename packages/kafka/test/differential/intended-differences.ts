@@ -361,6 +361,9 @@ const administration: readonly IntendedDifference[] = [
     ],
   },
   {
+    text: '`*`, prefixed ACLs and `allow.everyone.if.no.acl.found` do not allow reading internal topics. Tools that read `__consumer_offsets`, and `kafka-transactions.sh find-hanging`, need ACLs with the exact names ([security.md](security.md#authorization)).',
+  },
+  {
     text: 'CreateAcls rejects ACLs that could never apply: other principals than `User:`, hosts that are not IP addresses, and resources and operations for delegation tokens or two-phase commit. Kafka stores them.',
     matches: [
       match(

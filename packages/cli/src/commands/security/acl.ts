@@ -132,6 +132,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'denied-by-acl': 'this ACL denies it',
   'no-acl-allows': 'ACLs exist for the resource, and none allows it',
   'no-acl-found': 'no ACL exists for the resource (allow.everyone.if.no.acl.found decides)',
+  'internal-topic': 'the records of an internal topic need an ACL with its exact name',
 };
 
 const reasonOf = ({ reason, aclsWouldAllow, aclsReason }: AccessAnswer): string => {
