@@ -5,9 +5,19 @@ import {
   isFailure,
   type BackoffRange,
   type Clock,
+  type ErrorName,
   type Failure,
   type Timer,
 } from '@tidemark/core';
+
+export interface RetryPolicy extends BackoffRange {
+  /** The errors that are retried. Default: all. */
+  readonly errors?: ReadonlySet<ErrorName>;
+  /** An error after this time is not retried, in ms. Default: no limit. */
+  readonly timeoutMs?: number;
+  /** Called for errors that last until the backoff has reached its maximum. */
+  readonly onError?: (error: Failure) => void;
+}
 
 export class Pauses {
   readonly #clock: Clock;
@@ -32,6 +42,20 @@ export class Pauses {
       });
       this.#waiting.set(resolve, timer);
     });
+  }
+
+  /** Repeats `attempt` with backoff. Returns its first success, or its last error when the policy gives up or on `close`. */
+  async retry<T>(policy: RetryPolicy, attempt: () => Promise<T | Failure>): Promise<T | Failure> {
+    const endMs = this.#clock.monotonicMs() + (policy.timeoutMs ?? Infinity);
+    const pause = new RetryPause(this, policy);
+    for (;;) {
+      const outcome = await attempt();
+      if (!isFailure(outcome) || policy.errors?.has(outcome.error) === false) return outcome;
+      if (this.#clock.monotonicMs() >= endMs) return outcome;
+      if (pause.isLongest) policy.onError?.(outcome);
+      await pause.wait();
+      if (this.#isClosed) return outcome;
+    }
   }
 
   close(): void {
@@ -74,12 +98,7 @@ export async function retried<T extends object | string | number>(
   attempt: () => Promise<T | Failure>,
   onError: (error: Failure) => void,
 ): Promise<T | undefined> {
-  const pause = new RetryPause(pauses, range);
-  while (!pauses.isClosed) {
-    const outcome = await attempt();
-    if (!isFailure(outcome)) return outcome;
-    if (pause.isLongest) onError(outcome);
-    await pause.wait();
-  }
-  return undefined;
+  if (pauses.isClosed) return undefined;
+  const outcome = await pauses.retry({ ...range, onError }, attempt);
+  return isFailure(outcome) ? undefined : outcome;
 }

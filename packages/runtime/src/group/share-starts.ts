@@ -4,36 +4,22 @@
 // skipped, unless a retry is necessary and the clocks of their producers are late.
 
 import {
-  failure,
-  FieldReader,
-  FieldWriter,
   flag,
   integer,
   isFailure,
-  MalformedRecord,
   struct,
-  TidemarkError,
   uuid,
-  type BrokerId,
-  type Clock,
   type Failure,
-  type NodeId,
-  type Offset,
   type OffsetReset,
   type PartitionIndex,
   type TimestampMs,
   type TopicId,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
+import { brokerCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import type { PeerRequests } from '../peer-requests.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 
-export interface ShareStartsOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface ShareStartsOptions extends CallContext {
   readonly replicas: Pick<ReplicaManager, 'listOffsets'>;
 }
 
@@ -71,19 +57,20 @@ const position = struct<Position>({
   timestampMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER - 1, -1),
   isCommitted: flag,
 });
-const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);
+const offsetCodec = integer<number>(Number.MAX_SAFE_INTEGER);
 
 export class ShareStarts {
   readonly #options: ShareStartsOptions;
+  readonly #calls: BrokerCalls<Position, number>;
 
   constructor(options: ShareStartsOptions) {
     this.#options = options;
-    options.requests.serve(requestKinds.shareStarts, async (_from, body) => {
-      const offset = await this.#here(decoded(body));
-      if (isFailure(offset)) throw TidemarkError.from(offset);
-      const writer = new FieldWriter();
-      offsetCodec.write(writer, offset.offset as Offset);
-      return writer.finish();
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.shareStarts,
+      timeoutMs: TIMEOUT_MS,
+      request: position,
+      response: () => offsetCodec,
+      handle: (request) => this.#here(request),
     });
   }
 
@@ -99,15 +86,9 @@ export class ShareStarts {
   }
 
   async #ask(asked: Position): Promise<FoundStart | Failure> {
-    const { self, requests, image } = this.#options;
-    const leader = image().topicById(asked.topicId)?.partitions[asked.partition]?.leader ?? -1;
-    if (leader === -1) return failure('LEADER_NOT_AVAILABLE');
-    if (leader === self) return this.#here(asked);
-    const writer = new FieldWriter();
-    position.write(writer, asked);
-    const to = leader as number as NodeId;
-    const answer = await requests.call(to, requestKinds.shareStarts, writer.finish(), TIMEOUT_MS);
-    return answer.ok ? { ok: true, offset: offsetCodec.read(new FieldReader(answer.body)) } : answer;
+    const topic = this.#options.image().topicById(asked.topicId);
+    const offset = await this.#calls.callLeader(topic, asked.partition, asked);
+    return isFailure(offset) ? offset : { ok: true, offset };
   }
 
   #timestampOf(heardAtMs: TimestampMs, reset: OffsetReset): TimestampMs {
@@ -115,7 +96,7 @@ export class ShareStarts {
     return this.#options.clock.wallMs() - heardAtMs <= RECENT_MS ? -1 : heardAtMs;
   }
 
-  async #here({ topicId, partition, timestampMs, isCommitted }: Position): Promise<FoundStart | Failure> {
+  async #here({ topicId, partition, timestampMs, isCommitted }: Position): Promise<number | Failure> {
     const at = {
       address: { topic: undefined, topicId, partition },
       currentLeaderEpoch: undefined,
@@ -128,15 +109,6 @@ export class ShareStarts {
     if (failed !== undefined) return failed;
     const [last, first] = outcomes;
     const isFound = first !== undefined && first.offset >= 0;
-    return { ok: true, offset: isFound ? first.offset : last!.offset };
-  }
-}
-
-function decoded(body: Uint8Array): Position {
-  try {
-    return position.read(new FieldReader(body));
-  } catch (error) {
-    if (!(error instanceof MalformedRecord)) throw error;
-    throw new TidemarkError('CORRUPT_MESSAGE', `A request for the start of a share group ${error.message}.`);
+    return isFound ? first.offset : last!.offset;
   }
 }

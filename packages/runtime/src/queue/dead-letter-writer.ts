@@ -10,23 +10,19 @@ import {
   struct,
   topicName,
   type BrokerId,
-  type Clock,
   type ErrorName,
   type Failure,
-  type NodeId,
   type Offset,
   type PartitionIndex,
   type TopicName,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
 import type { DeadLetter } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
+import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
 import { readPartition } from '../partition-read.ts';
 import { RetryPause, type Pauses } from '../pauses.ts';
-import type { PeerRequests } from '../peer-requests.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
-import { BatchedPeerCalls } from '../transaction/batched-peer-calls.ts';
 import {
   deadLetterBatch,
   emptyDeadLetter,
@@ -35,12 +31,8 @@ import {
   type DeadLetterOrigin,
 } from './dead-letter-batches.ts';
 
-export interface DeadLetterWriterOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
+export interface DeadLetterWriterOptions extends CallContext {
   readonly codecs: Codecs;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
   readonly replicas: Pick<ReplicaManager, 'produce'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
@@ -72,15 +64,14 @@ const codec = struct<DeadLetterMessage>({
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions;
-  readonly #calls: BatchedPeerCalls<DeadLetterMessage>;
+  readonly #calls: BrokerCalls<DeadLetterMessage, undefined>;
 
   constructor(options: DeadLetterWriterOptions) {
-    const { self, clock, requests } = options;
     this.#options = options;
-    this.#calls = new BatchedPeerCalls<DeadLetterMessage>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.deadLetters,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
     });
   }
@@ -156,7 +147,7 @@ export class DeadLetterWriter {
       return Promise.resolve(failure('UNKNOWN_TOPIC_OR_PARTITION', message));
     }
     const partition = (source % found.partitions.length) as PartitionIndex;
-    const leader = found.partitions[partition]!.leader as number as NodeId;
+    const leader = found.partitions[partition]!.leader as BrokerId;
     if (leader >= 0) return this.#calls.call(leader, { topic, partition, bytes });
     return Promise.resolve(failure('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader`));
   }

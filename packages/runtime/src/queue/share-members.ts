@@ -2,28 +2,16 @@
 //
 // Contract: a positive answer is used for `FRESH_MS`, and longer while the coordinator cannot be reached.
 
+import { failure, OFFSETS_TOPIC, struct, text, type Failure } from '@tidemark/core';
 import {
-  failure,
-  OFFSETS_TOPIC,
-  struct,
-  text,
-  type BrokerId,
-  type Clock,
-  type ErrorName,
-  type Failure,
-  type NodeId,
-} from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
-import { coordinatorNodeOf, UNDECIDED } from '../coordinator/remote-coordinator.ts';
+  batchedCalls,
+  RETRIABLE_AT_COORDINATOR,
+  type BrokerCalls,
+  type CallContext,
+} from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import type { PeerRequests } from '../peer-requests.ts';
-import { BatchedPeerCalls } from '../transaction/batched-peer-calls.ts';
 
-export interface ShareMembersOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface ShareMembersOptions extends CallContext {
   /** Returns undefined if this broker coordinates the group and knows the member. */
   readonly check: (groupId: string, memberId: string) => Failure | undefined;
 }
@@ -40,24 +28,21 @@ const TRUSTED_MS = 45_000;
 /** Each takes about 300 bytes. */
 const MAX_KNOWN = 20_000;
 
-/** The coordinator does not say that the client is no member. */
-const UNCERTAIN: ReadonlySet<ErrorName> = new Set(UNDECIDED);
-
 const codec = struct<Membership>({ groupId: text, memberId: text });
 
 export class ShareMembers {
   readonly #options: ShareMembersOptions;
-  readonly #calls: BatchedPeerCalls<Membership>;
+  readonly #calls: BrokerCalls<Membership, undefined>;
   /** When each member was confirmed last, on the monotonic clock, in this order. */
   readonly #confirmedMs = new Map<string, number>();
 
   constructor(options: ShareMembersOptions) {
-    const { self, clock, requests, check } = options;
+    const { check } = options;
     this.#options = options;
-    this.#calls = new BatchedPeerCalls<Membership>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.shareMembers,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch) => Promise.resolve(batch.map(({ groupId, memberId }) => check(groupId, memberId))),
     });
   }
@@ -68,22 +53,17 @@ export class ShareMembers {
     const nowMs = this.#options.clock.monotonicMs();
     const ageMs = nowMs - (this.#confirmedMs.get(key) ?? -Infinity);
     if (ageMs < FRESH_MS) return undefined;
-    const failed = await this.#ask({ groupId, memberId });
-    if (failed !== undefined && UNCERTAIN.has(failed.error) && ageMs < TRUSTED_MS) return undefined;
+    const failed = await this.#calls.callCoordinator(OFFSETS_TOPIC, groupId, { groupId, memberId });
+    const isUnknown = failed !== undefined && RETRIABLE_AT_COORDINATOR.has(failed.error);
+    if (isUnknown && ageMs < TRUSTED_MS) return undefined;
     this.#confirmedMs.delete(key);
     // Clients would not retry some of these errors, such as that of a broker that is still starting.
-    if (failed !== undefined && UNCERTAIN.has(failed.error)) return noCoordinator(groupId, failed.message);
+    if (isUnknown) return noCoordinator(groupId, failed.message);
     if (failed !== undefined) return failed;
     this.#confirmedMs.set(key, nowMs);
     const [oldest] = this.#confirmedMs.keys();
     if (this.#confirmedMs.size > MAX_KNOWN) this.#confirmedMs.delete(oldest!);
     return undefined;
-  }
-
-  #ask(membership: Membership): Promise<Failure | undefined> {
-    const node = coordinatorNodeOf(this.#options.image(), OFFSETS_TOPIC, membership.groupId);
-    if (node !== undefined) return this.#calls.call(node, membership);
-    return Promise.resolve(noCoordinator(membership.groupId, 'the partition of the group has no leader'));
   }
 }
 

@@ -6,21 +6,14 @@
 import {
   byteString,
   failure,
-  FieldReader,
-  FieldWriter,
   isFailure,
   MalformedRecord,
   SHARE_STATE_TOPIC,
   struct,
-  TidemarkError,
-  type BrokerId,
-  type Clock,
-  type ErrorName,
   type Failure,
   type FieldCodec,
-  type NodeId,
 } from '@tidemark/core';
-import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import type { TopicImage } from '@tidemark/controller';
 import {
   decodeShareStateRecord,
   encodeShareStateRecord,
@@ -29,18 +22,18 @@ import {
   type ShareSnapshot,
   type ShareStateChange,
 } from '@tidemark/queue';
-import { coordinatorNodeOf, UNDECIDED } from '../coordinator/remote-coordinator.ts';
+import {
+  batchedCalls,
+  brokerCalls,
+  RETRIABLE_AT_COORDINATOR,
+  type BrokerCalls,
+  type CallContext,
+} from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import { Pauses, RetryPause } from '../pauses.ts';
-import type { PeerRequests } from '../peer-requests.ts';
-import { BatchedPeerCalls } from '../transaction/batched-peer-calls.ts';
+import { Pauses } from '../pauses.ts';
 import type { ShareStateCoordinator } from './share-state-coordinator.ts';
 
-export interface ShareStatesOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface ShareStatesOptions extends CallContext {
   /** Creates `__share_group_state` if necessary. */
   readonly ensureTopic: (timeoutMs: number) => Promise<TopicImage | Failure>;
   /** The coordinator on this broker. */
@@ -59,9 +52,7 @@ export interface ShareStateSummary {
 
 const TIMEOUT_MS = 5_000;
 const GIVE_UP_MS = 15_000;
-const RETRY = { firstMs: 10, maxMs: 500 };
-
-const PASSING: ReadonlySet<ErrorName> = new Set(UNDECIDED);
+const RETRY = { firstMs: 10, maxMs: 500, errors: RETRIABLE_AT_COORDINATOR };
 
 const WRITES = ['initialize', 'write', 'delete'] as const;
 type Write = (typeof WRITES)[number];
@@ -107,23 +98,25 @@ type ReadMessage = StateMessage<Read>;
 
 export class ShareStates {
   readonly #options: ShareStatesOptions;
-  readonly #writes: BatchedPeerCalls<StateMessage<Write>>;
+  readonly #writes: BrokerCalls<StateMessage<Write>, undefined>;
+  readonly #reads: BrokerCalls<ReadMessage, ReadMessage>;
   readonly #pauses: Pauses;
 
   constructor(options: ShareStatesOptions) {
-    const { self, clock, requests } = options;
     this.#options = options;
-    this.#pauses = new Pauses(clock);
-    this.#writes = new BatchedPeerCalls<StateMessage<Write>>({
-      ...{ self: self as number as NodeId, clock, requests, codec: writeCodec },
+    this.#pauses = new Pauses(options.clock);
+    this.#writes = batchedCalls(options, {
       kind: requestKinds.shareStateWrites,
       timeoutMs: TIMEOUT_MS,
+      request: writeCodec,
       handle: (batch) => Promise.all(batch.map((each) => this.#write(each))),
     });
-    requests.serve(requestKinds.shareStateReads, async (_from, body) => {
-      const answer = await this.#read(decoded(body));
-      if (isFailure(answer)) throw TidemarkError.from(answer);
-      return encoded(answer);
+    this.#reads = brokerCalls(options, {
+      kind: requestKinds.shareStateReads,
+      timeoutMs: TIMEOUT_MS,
+      request: readCodec,
+      response: () => readCodec,
+      handle: (message) => this.#read(message),
     });
   }
 
@@ -140,7 +133,12 @@ export class ShareStates {
   > {
     const topic = await this.#options.ensureTopic(GIVE_UP_MS);
     if (isFailure(topic)) return topic;
-    return this.#change({ type: 'initialize', id, state: { ...EMPTY, stateEpoch, startOffset } });
+    return call(
+      this.#writes,
+      { type: 'initialize', id, state: { ...EMPTY, stateEpoch, startOffset } },
+      this.#pauses,
+      GIVE_UP_MS,
+    );
   }
 
   /** No share group has ever read a partition. */
@@ -151,7 +149,7 @@ export class ShareStates {
   /** Succeeds also if there is no state. */
   delete(id: SharePartitionId): Promise<Failure | undefined> {
     if (this.isEmpty) return Promise.resolve(undefined);
-    return this.#change({ type: 'delete', id, state: EMPTY });
+    return call(this.#writes, { type: 'delete', id, state: EMPTY }, this.#pauses, GIVE_UP_MS);
   }
 
   /** The committed offsets of the group. RESOURCE_NOT_FOUND if it does not consume the partition. */
@@ -169,14 +167,14 @@ export class ShareStates {
     giveUpMs = Infinity,
   ): Promise<ShareSnapshot | Failure> {
     const message: ReadMessage = { type: 'summary', id, state: EMPTY };
-    const answer = await this.#retried(id, pauses, giveUpMs, (to) => this.#ask(to, message));
+    const answer = await call(this.#reads, message, pauses, giveUpMs);
     return isFailure(answer) ? answer : answer.state;
   }
 
   /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `pauses` is closed. */
   async read(id: SharePartitionId, leaderEpoch: number, pauses: Pauses): Promise<ShareSnapshot | Failure> {
     const message: ReadMessage = { type: 'read', id, state: { ...EMPTY, leaderEpoch } };
-    const answer = await this.#retried(id, pauses, Infinity, (to) => this.#ask(to, message));
+    const answer = await call(this.#reads, message, pauses, Infinity);
     return isFailure(answer) ? answer : { ...answer.state, leaderEpoch };
   }
 
@@ -187,59 +185,11 @@ export class ShareStates {
     change: ShareStateChange,
     pauses: Pauses,
   ): Promise<Failure | undefined> {
-    return this.#change({ type: 'write', id, state: { ...state, ...change } }, pauses, Infinity);
+    return call(this.#writes, { type: 'write', id, state: { ...state, ...change } }, pauses, Infinity);
   }
 
   close(): void {
     this.#pauses.close();
-  }
-
-  async #change(
-    message: StateMessage<Write>,
-    pauses = this.#pauses,
-    giveUpMs = GIVE_UP_MS,
-  ): Promise<Failure | undefined> {
-    const answer = await this.#retried(message.id, pauses, giveUpMs, async (to) => {
-      return (await this.#writes.call(to, message)) ?? DONE;
-    });
-    return isFailure(answer) ? answer : undefined;
-  }
-
-  async #retried<Answer extends object>(
-    id: SharePartitionId,
-    pauses: Pauses,
-    giveUpMs: number,
-    ask: (to: NodeId) => Promise<Answer | Failure>,
-  ): Promise<Answer | Failure> {
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + giveUpMs;
-    const pause = new RetryPause(pauses, RETRY);
-    for (;;) {
-      const coordinator = this.#coordinatorOf(id);
-      const answer = typeof coordinator === 'number' ? await ask(coordinator) : coordinator;
-      const isFinal = !isFailure(answer) || !PASSING.has(answer.error);
-      if (isFinal || clock.monotonicMs() >= endMs || pauses.isClosed) return answer;
-      await pause.wait();
-    }
-  }
-
-  #coordinatorOf(id: SharePartitionId): NodeId | Failure {
-    const node = coordinatorNodeOf(this.#options.image(), SHARE_STATE_TOPIC, shareStateKey(id));
-    const message = `the state of share group ${id.groupId.slice(0, 64)} has no coordinator at the moment`;
-    return node ?? failure('COORDINATOR_NOT_AVAILABLE', message);
-  }
-
-  async #ask(to: NodeId, message: ReadMessage): Promise<ReadMessage | Failure> {
-    const { self, requests } = this.#options;
-    if (to === (self as number)) return this.#read(message);
-    const answer = await requests.call(to, requestKinds.shareStateReads, encoded(message), TIMEOUT_MS);
-    if (!answer.ok) return answer;
-    try {
-      return decoded(answer.body);
-    } catch (thrown) {
-      if (thrown instanceof TidemarkError) return failure(thrown.error, thrown.detail);
-      throw thrown;
-    }
   }
 
   async #write({ type, id, state }: StateMessage<Write>): Promise<Failure | undefined> {
@@ -269,20 +219,12 @@ export class ShareStates {
   }
 }
 
-const DONE = { ok: true } as const;
-
-function encoded(message: ReadMessage): Uint8Array {
-  const writer = new FieldWriter();
-  readCodec.write(writer, message);
-  return writer.handOver();
-}
-
-/** Throws `TidemarkError`. */
-function decoded(body: Uint8Array): ReadMessage {
-  try {
-    return readCodec.read(new FieldReader(body));
-  } catch (thrown) {
-    if (!(thrown instanceof MalformedRecord)) throw thrown;
-    throw new TidemarkError('CORRUPT_MESSAGE', `A message about share groups ${thrown.message}.`);
-  }
+function call<Type, Response>(
+  calls: BrokerCalls<StateMessage<Type>, Response>,
+  message: StateMessage<NoInfer<Type>>,
+  pauses: Pauses,
+  timeoutMs: number,
+): Promise<Response | Failure> {
+  const key = shareStateKey(message.id);
+  return pauses.retry({ ...RETRY, timeoutMs }, () => calls.callCoordinator(SHARE_STATE_TOPIC, key, message));
 }

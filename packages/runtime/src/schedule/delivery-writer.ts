@@ -10,24 +10,16 @@ import {
   struct,
   uuid,
   type BrokerId,
-  type Clock,
   type Failure,
-  type NodeId,
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
 import type { Destination } from '@tidemark/schedule';
+import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import type { PeerRequests } from '../peer-requests.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
-import { BatchedPeerCalls } from '../transaction/batched-peer-calls.ts';
 
-export interface DeliveryWriterOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface DeliveryWriterOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
   readonly replicas: Pick<ReplicaManager, 'appendAccepted'>;
@@ -47,15 +39,14 @@ const codec = struct<DeliveryMessage>({
 
 export class DeliveryWriter {
   readonly #options: DeliveryWriterOptions;
-  readonly #calls: BatchedPeerCalls<DeliveryMessage>;
+  readonly #calls: BrokerCalls<DeliveryMessage, undefined>;
 
   constructor(options: DeliveryWriterOptions) {
-    const { self, clock, requests } = options;
     this.#options = options;
-    this.#calls = new BatchedPeerCalls<DeliveryMessage>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.scheduledRecords,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
     });
   }
@@ -73,7 +64,7 @@ export class DeliveryWriter {
     }
     const found = image().topicById(topicId);
     if (found === undefined) return failure('UNKNOWN_TOPIC_ID');
-    const leader = (found.partitions[partition]?.leader ?? -1) as number as NodeId;
+    const leader = (found.partitions[partition]?.leader ?? -1) as BrokerId;
     if (leader < 0) return failure('LEADER_NOT_AVAILABLE', `${found.name}-${partition} has no leader`);
     const bytes = await read();
     if (isFailure(bytes)) return bytes;

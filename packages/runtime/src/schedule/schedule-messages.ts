@@ -2,16 +2,12 @@
 
 import {
   byteString,
-  failure,
-  FieldReader,
-  FieldWriter,
   flag,
   integer,
   listOf,
   MalformedRecord,
   struct,
   text,
-  TidemarkError,
   uuid,
   type FieldCodec,
   type LeaderEpoch,
@@ -97,42 +93,23 @@ const calls: readonly ScheduleCall[] = [
   'cancelRecurring',
 ];
 
-export function encodeCall<T extends ScheduleCall>(call: T, request: CallRequest<T>): Uint8Array {
-  const writer = new FieldWriter();
-  writer.byte(calls.indexOf(call));
-  (codecs[call].request as unknown as FieldCodec<CallRequest<T>>).write(writer, request);
-  return writer.handOver();
+/** A request with its type. */
+export interface CallMessage {
+  readonly call: ScheduleCall;
+  readonly request: CallRequest<ScheduleCall>;
 }
 
-/** Throws `TidemarkError`. */
-export function decodeCall(body: Uint8Array): {
-  readonly [T in ScheduleCall]: { readonly call: T; readonly request: CallRequest<T> };
-}[ScheduleCall] {
-  return decoded(() => {
-    const reader = new FieldReader(body);
+export const callCodec: FieldCodec<CallMessage> = {
+  write: (writer, { call, request }) => {
+    writer.byte(calls.indexOf(call));
+    (codecs[call].request as FieldCodec<CallMessage['request']>).write(writer, request);
+  },
+  read: (reader) => {
     const call = calls[reader.byte()];
     if (call === undefined) throw new MalformedRecord('has an unknown type');
-    return { call, request: codecs[call].request.read(reader) } as ReturnType<typeof decodeCall>;
-  });
-}
+    return { call, request: codecs[call].request.read(reader) };
+  },
+};
 
-export function encodeAnswer<T extends ScheduleCall>(call: T, answer: CallAnswer<T>): Uint8Array {
-  const writer = new FieldWriter();
-  (codecs[call].answer as unknown as FieldCodec<CallAnswer<T>>).write(writer, answer);
-  return writer.handOver();
-}
-
-/** Throws `TidemarkError`. */
-export const decodeAnswer = <T extends ScheduleCall>(call: T, body: Uint8Array): CallAnswer<T> =>
-  decoded(() => codecs[call].answer.read(new FieldReader(body)) as CallAnswer<T>);
-
-function decoded<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof MalformedRecord)) throw error;
-    throw TidemarkError.from(
-      failure('CORRUPT_MESSAGE', `A message about scheduled records ${error.message}.`),
-    );
-  }
-}
+export const responseCodec = ({ call }: CallMessage) =>
+  codecs[call].answer as FieldCodec<CallAnswer<ScheduleCall>>;

@@ -1,40 +1,34 @@
 // Adds partitions to transactions at their coordinator, on any broker, before records or offsets are written to them (KIP-890).
 //
-// Contract: `join` resolves within about `RETRY_FOR_MS` plus the timeout of one request. Errors that pass are retried until then. The number
+// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Errors that pass are retried until then. The number
 // of waiting calls is limited; further ones fail with a retriable error.
 
 import {
   failure,
   flag,
   integer,
-  isFailure,
   struct,
   text,
   TRANSACTIONS_TOPIC,
-  type BrokerId,
-  type Clock,
   type ErrorName,
   type Failure,
-  type NodeId,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
 import type { TransactionalId } from '@tidemark/transaction';
-import { coordinatorNodeOf, UNDECIDED } from '../coordinator/remote-coordinator.ts';
+import {
+  batchedCalls,
+  RETRIABLE_AT_COORDINATOR,
+  type BrokerCalls,
+  type CallContext,
+} from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import { Pauses, RetryPause } from '../pauses.ts';
-import type { PeerRequests } from '../peer-requests.ts';
+import { Pauses } from '../pauses.ts';
 import type { TransactionGate, TransactionJoin } from '../transactions.ts';
-import { BatchedPeerCalls } from './batched-peer-calls.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 
-export interface CoordinatorGateOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface CoordinatorGateOptions extends CallContext {
   /** The coordinator on this broker. */
   readonly coordinator: Pick<TransactionCoordinator, 'ask'>;
 }
@@ -54,9 +48,10 @@ const MAX_INT32 = 2 ** 31 - 1;
 /** Each call keeps less than 1 KiB, apart from the batch that waits for it. */
 const MAX_WAITING = 10_000;
 const TIMEOUT_MS = 5_000;
+/** Errors after which the coordinator may accept the same request soon. */
+const RETRIABLE: ReadonlySet<ErrorName> = new Set([...RETRIABLE_AT_COORDINATOR, 'CONCURRENT_TRANSACTIONS']);
 /** Most producers begin their next transaction while the markers of the previous one are being written, which takes a few milliseconds. */
-const RETRY = { firstMs: 2, maxMs: 20 };
-const RETRY_FOR_MS = 500;
+const RETRY = { firstMs: 2, maxMs: 20, timeoutMs: 500, errors: RETRIABLE };
 
 const codec = struct<JoinRequest>({
   transactionalId: text,
@@ -67,23 +62,19 @@ const codec = struct<JoinRequest>({
   isAdded: flag,
 });
 
-/** Errors after which the coordinator may accept the same request soon. */
-const PASSING: ReadonlySet<ErrorName> = new Set([...UNDECIDED, 'CONCURRENT_TRANSACTIONS']);
-
 export class CoordinatorGate implements TransactionGate {
   readonly #options: CoordinatorGateOptions;
-  readonly #calls: BatchedPeerCalls<JoinRequest>;
+  readonly #calls: BrokerCalls<JoinRequest, undefined>;
   readonly #pauses: Pauses;
   #waiting = 0;
 
   constructor(options: CoordinatorGateOptions) {
-    const { self, clock, requests } = options;
     this.#options = options;
-    this.#pauses = new Pauses(clock);
-    this.#calls = new BatchedPeerCalls<JoinRequest>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#pauses = new Pauses(options.clock);
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.transactionJoins,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch) => this.#handle(batch),
     });
   }
@@ -95,7 +86,7 @@ export class CoordinatorGate implements TransactionGate {
     if (failed === undefined) return undefined;
     if (failed.error === 'PRODUCER_FENCED') return failure('INVALID_PRODUCER_EPOCH', failed.message);
     // Nothing was written, and every client tries again.
-    return PASSING.has(failed.error) ? failure('NOT_ENOUGH_REPLICAS', failed.message) : failed;
+    return RETRIABLE.has(failed.error) ? failure('NOT_ENOUGH_REPLICAS', failed.message) : failed;
   }
 
   /** Resolves with undefined when the coordinator has persisted that the partition belongs to the transaction. */
@@ -108,7 +99,9 @@ export class CoordinatorGate implements TransactionGate {
     }
     this.#waiting += 1;
     try {
-      return await this.#retried(request);
+      return await this.#pauses.retry(RETRY, () =>
+        this.#calls.callCoordinator(TRANSACTIONS_TOPIC, request.transactionalId, request),
+      );
     } finally {
       this.#waiting -= 1;
     }
@@ -116,25 +109,6 @@ export class CoordinatorGate implements TransactionGate {
 
   close(): void {
     this.#pauses.close();
-  }
-
-  async #retried(request: JoinRequest): Promise<Failure | undefined> {
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + RETRY_FOR_MS;
-    const pause = new RetryPause(this.#pauses, RETRY);
-    for (;;) {
-      const coordinator = this.#coordinatorOf(request.transactionalId);
-      const failed = isFailure(coordinator) ? coordinator : await this.#calls.call(coordinator, request);
-      const isFinal = failed === undefined || !PASSING.has(failed.error);
-      if (isFinal || clock.monotonicMs() >= endMs || this.#pauses.isClosed) return failed;
-      await pause.wait();
-    }
-  }
-
-  #coordinatorOf(transactionalId: string): NodeId | Failure {
-    const node = coordinatorNodeOf(this.#options.image(), TRANSACTIONS_TOPIC, transactionalId);
-    const message = `transactional ID ${transactionalId.slice(0, 64)} has no coordinator`;
-    return node ?? failure('COORDINATOR_NOT_AVAILABLE', message);
   }
 
   /** Partitions that are added to the same transaction share one record. */

@@ -13,28 +13,21 @@ import {
   struct,
   TRANSACTIONS_TOPIC,
   type BrokerId,
-  type Clock,
+  type ErrorName,
   type Failure,
-  type NodeId,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,
   type TopicName,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
+import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
 import { Pauses } from '../pauses.ts';
-import type { PeerRequests } from '../peer-requests.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import type { TransactionMarker } from '../transactions.ts';
-import { BatchedPeerCalls } from './batched-peer-calls.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 
-export interface HangingTransactionsOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface HangingTransactionsOptions extends CallContext {
   /** The coordinator on this broker. */
   readonly coordinator: Pick<TransactionCoordinator, 'release'>;
   readonly partitions: Pick<ReplicaManager, 'appendMarker' | 'partition'>;
@@ -57,7 +50,7 @@ interface ReleaseRequest {
 
 const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 5_000;
-const RETRY_MS = 20;
+const RETRY = { firstMs: 20, maxMs: 20, errors: new Set<ErrorName>(['CONCURRENT_TRANSACTIONS']) };
 
 const codec = struct<ReleaseRequest>({
   index: integer<number>(MAX_INT32),
@@ -67,17 +60,17 @@ const codec = struct<ReleaseRequest>({
 
 export class HangingTransactions {
   readonly #options: HangingTransactionsOptions;
-  readonly #calls: BatchedPeerCalls<ReleaseRequest>;
+  readonly #calls: BrokerCalls<ReleaseRequest, undefined>;
   readonly #pauses: Pauses;
 
   constructor(options: HangingTransactionsOptions) {
-    const { self, clock, requests, coordinator } = options;
+    const { coordinator } = options;
     this.#options = options;
-    this.#pauses = new Pauses(clock);
-    this.#calls = new BatchedPeerCalls<ReleaseRequest>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#pauses = new Pauses(options.clock);
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.transactionReleases,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch) =>
         Promise.all(batch.map(({ index, ...producer }) => coordinator.release(index, producer))),
     });
@@ -89,18 +82,15 @@ export class HangingTransactions {
    * `ReplicaManager.appendMarker`; COORDINATOR_NOT_AVAILABLE, NETWORK_EXCEPTION and similar if a coordinator does not answer, because it
    * might commit the transaction.
    */
-  async abort(transaction: HangingTransaction, timeoutMs: number): Promise<Failure | undefined> {
+  abort(transaction: HangingTransaction, timeoutMs: number): Promise<Failure | undefined> {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + timeoutMs;
-    for (;;) {
+    return this.#pauses.retry({ ...RETRY, timeoutMs }, async () => {
       const open = this.#findOpen(transaction);
       if (open === undefined || isFailure(open)) return open;
       const failed = await this.#release(transaction.producerId, open.epoch);
-      if (failed === undefined) return this.#append(transaction, open.epoch, endMs - clock.monotonicMs());
-      const isOver = clock.monotonicMs() >= endMs || this.#pauses.isClosed;
-      if (failed.error !== 'CONCURRENT_TRANSACTIONS' || isOver) return failed;
-      await this.#pauses.wait(RETRY_MS);
-    }
+      return failed ?? this.#append(transaction, open.epoch, endMs - clock.monotonicMs());
+    });
   }
 
   close(): void {
@@ -141,7 +131,7 @@ export class HangingTransactions {
     }
     const answers = await Promise.all(
       coordinators.map(({ leader }, index) =>
-        this.#calls.call(leader as number as NodeId, { index, producerId, producerEpoch }),
+        this.#calls.call(leader as BrokerId, { index, producerId, producerEpoch }),
       ),
     );
     const failures = answers.filter((answer) => answer !== undefined);

@@ -11,28 +11,19 @@ import {
   struct,
   topicName,
   uuid,
-  type BrokerId,
-  type Clock,
   type Failure,
-  type NodeId,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,
   type TopicId,
 } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
 import type { TopicPartition } from '@tidemark/transaction';
 import { RetryPause, type Pauses } from '../pauses.ts';
+import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
-import type { PeerRequests } from '../peer-requests.ts';
 import type { TransactionMarker, TransactionPartition, TransactionPartitions } from '../transactions.ts';
-import { BatchedPeerCalls } from './batched-peer-calls.ts';
 
-export interface MarkerWriterOptions {
-  readonly self: BrokerId;
-  readonly clock: Clock;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly image: () => MetadataImage;
+export interface MarkerWriterOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
   readonly partitions: Pick<TransactionPartitions, 'appendMarker'>;
@@ -44,12 +35,6 @@ export interface MarkerWriterOptions {
 
 interface MarkerRequest extends TransactionPartition {
   readonly marker: TransactionMarker;
-}
-
-/** A partition with its leader, or -1. */
-interface Led {
-  readonly leader: NodeId;
-  readonly partition: TransactionPartition;
 }
 
 const MAX_INT32 = 2 ** 31 - 1;
@@ -71,31 +56,32 @@ const codec = struct<MarkerRequest>({
 
 export class MarkerWriter {
   readonly #options: MarkerWriterOptions;
-  readonly #calls: BatchedPeerCalls<MarkerRequest>;
+  readonly #calls: BrokerCalls<MarkerRequest, undefined>;
 
   constructor(options: MarkerWriterOptions) {
-    const { self, clock, requests } = options;
     this.#options = options;
-    this.#calls = new BatchedPeerCalls<MarkerRequest>({
-      ...{ self: self as number as NodeId, clock, requests, codec },
+    this.#calls = batchedCalls(options, {
       kind: requestKinds.transactionMarkers,
       timeoutMs: TIMEOUT_MS,
+      request: codec,
       handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
     });
   }
 
   async write(place: TopicPartition, marker: TransactionMarker, pauses: Pauses): Promise<boolean> {
-    const { onError, readBarrier } = this.#options;
+    const { image, onError, readBarrier } = this.#options;
+    const { partition } = place;
     const pause = new RetryPause(pauses, RETRY);
     let isImageCurrent = false;
     while (!pauses.isClosed) {
-      const found = this.#find(place);
-      if (found === undefined) {
+      const topic = image().topicByName(place.topic);
+      if (topic?.partitions[partition] === undefined) {
         // Another broker may have added the partition with newer metadata.
         if (isImageCurrent) return true;
         isImageCurrent = !isFailure(await readBarrier());
-      } else if (found.leader >= 0) {
-        const failed = await this.#calls.call(found.leader, { ...found.partition, marker });
+      } else {
+        const request = { topic: topic.name, topicId: topic.id, partition, marker };
+        const failed = await this.#calls.callLeader(topic, partition, request);
         // The producer has begun a later transaction there, so this marker was written before.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
         if (pause.isLongest) {
@@ -105,14 +91,6 @@ export class MarkerWriter {
       await pause.wait();
     }
     return false;
-  }
-
-  #find({ topic, partition }: TopicPartition): Led | undefined {
-    const found = this.#options.image().topicByName(topic);
-    const image = found?.partitions[partition];
-    if (found === undefined || image === undefined) return undefined;
-    const leader = image.leader as number as NodeId;
-    return { leader, partition: { topic: found.name, topicId: found.id, partition } };
   }
 
   #append({ marker, ...partition }: MarkerRequest, timeoutMs: number): Promise<Failure | undefined> {
