@@ -1,5 +1,6 @@
 export { type Authorizer, AclAuthorizer, aclAuthorizerOf, openToAll } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
+export { ownerPolicy } from './access/owner-policy.ts';
 export {
   defineStream,
   type MessageStream,

@@ -8,6 +8,7 @@ import type {
   GroupCoordinator,
   HangingTransactions,
   MetadataNode,
+  InternalProducer,
   InternalTopic,
   ProducerIds,
   RecordSearch,
@@ -62,6 +63,7 @@ export interface BrokerContext extends NodeContext {
   readonly codecs: Codecs;
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIds;
+  readonly internalProducer: InternalProducer;
   readonly groups: GroupCoordinator;
   readonly offsetsTopic: InternalTopic;
   readonly transactions: TransactionCoordinator;

@@ -11,6 +11,7 @@ import {
   forwardedRequests,
   isBrokerContext,
   maxHeldBytes,
+  ownerPolicy,
   requests,
   TrafficMeter,
   type OnDenied,
@@ -98,11 +99,14 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   const { transactions, transactionGate, hangingTransactions, transactionsTopic } = broker;
   const { sharePartitions, shareMembers, shareStates } = broker;
   const { schedules, scheduleCoordinator, scheduleForwarder } = broker;
+  const { internalProducer } = broker;
+  internalProducer.usePolicy(ownerPolicy(shared));
   const recordSearch = new RecordSearch({ clock, codecs, replicas });
   return {
     ...{ ...shared, codecs, replicas, producerIds, groups, offsetsTopic },
     ...{ transactions, transactionGate, hangingTransactions, transactionsTopic },
     ...{ sharePartitions, shareMembers, shareStates, recordSearch },
+    internalProducer,
     fetchReaders: new FetchReaders(clock),
     ...{ schedules, scheduleCoordinator, scheduleForwarder },
   };

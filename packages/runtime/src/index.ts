@@ -3,6 +3,7 @@ export * from './fetch-purgatory.ts';
 export * from './full-disk.ts';
 export { sizeOf } from './fetch.ts';
 export * from './fetch-session.ts';
+export * from './internal-producer.ts';
 export * from './partition.ts';
 export * from './periodic-task.ts';
 export * from './producer-ids.ts';

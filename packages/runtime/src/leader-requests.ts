@@ -43,7 +43,7 @@ export const requestKinds = {
   deadLetters: 12,
   shareStarts: 13,
   schedules: 14,
-  scheduledRecords: 15,
+  internalWrites: 15,
   supportedLevel: 30,
   diskHang: 37,
   verifyReplica: 38,

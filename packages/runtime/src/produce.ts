@@ -11,6 +11,7 @@ import {
   type Offset,
   partitionName,
   TidemarkError,
+  type TopicName,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX } from '@tidemark/record';
@@ -25,6 +26,7 @@ import type {
   ProduceRequest,
 } from './requests.ts';
 import { withoutScheduled, type ProducedBatches } from './schedule/scheduled-batches.ts';
+import type { TopicSettings } from './topic-settings.ts';
 import type { TransactionJoins } from './transaction-joins.ts';
 import type { AppendedRange } from './schedule/append-times.ts';
 
@@ -106,6 +108,29 @@ export class ProducePath {
     };
   }
 
+  /** Checks batches against the settings of their topic. `addedBytes` do not count against `max.message.bytes`. */
+  validate(
+    settings: TopicSettings,
+    bytes: Uint8Array,
+    nowMs: number,
+    addedBytes = 0,
+  ): ReturnType<typeof validateBatches> {
+    const createTime = settings.timestampType === 'CreateTime';
+    const { maxBatchBytes } = settings;
+    return validateBatches(bytes, {
+      // An error names the limit of the topic.
+      maxBatchBytes: bytes.length <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
+      maxInflatedBytes: this.#limits.maxInflatedBatchBytes,
+      maxBatches: this.#limits.maxBatchesPerPartition,
+      codecs: this.#codecs,
+      requireKeys: settings.requiresKeys,
+      acceptNegativeTimestamps: this.#image().allows('negativeTimestamps'),
+      earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
+      latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
+      markedHeader: this.onScheduled === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
+    });
+  }
+
   #production(request: ProduceRequest, attempts: readonly Attempted[]): Production {
     const writes: Promise<unknown>[] = [];
     for (const [at, attempt] of attempts.entries()) {
@@ -133,26 +158,12 @@ export class ProducePath {
       this.#firstSequences.rejected(request, partition);
       return outcomeOf(partition, failed);
     };
-    if (isInternalTopic(partition.topic)) {
-      const message = `only brokers can write to ${partition.topic}; commit offsets instead`;
-      return reject(failure('INVALID_TOPIC_EXCEPTION', message));
-    }
     const refused =
-      partition.checkLeader(request.currentLeaderEpoch) ?? partition.checkAppend(production.acks);
+      checkProducible(partition.topic) ??
+      partition.checkLeader(request.currentLeaderEpoch) ??
+      partition.checkAppend(production.acks);
     if (refused !== undefined) return reject(refused);
-    const { settings } = partition;
-    const createTime = settings.timestampType === 'CreateTime';
-    const valid = validateBatches(request.bytes, {
-      maxBatchBytes: settings.maxBatchBytes,
-      maxInflatedBytes: this.#limits.maxInflatedBatchBytes,
-      maxBatches: this.#limits.maxBatchesPerPartition,
-      codecs: this.#codecs,
-      requireKeys: settings.requiresKeys,
-      acceptNegativeTimestamps: this.#image().allows('negativeTimestamps'),
-      earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
-      latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
-      markedHeader: this.onScheduled === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
-    });
+    const valid = this.validate(partition.settings, request.bytes, nowMs);
     if (!valid.ok) return reject(valid);
     const { bytes } = request;
     const produced = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
@@ -264,6 +275,12 @@ export class ProducePath {
     timer.cancel();
     return failures;
   }
+}
+
+/** Rejects internal topics. */
+export function checkProducible(topic: TopicName): Failure | undefined {
+  if (!isInternalTopic(topic)) return undefined;
+  return failure('INVALID_TOPIC_EXCEPTION', `only brokers can write to ${topic}; commit offsets instead`);
 }
 
 function areDone(attempts: readonly (Attempted | Promise<Attempted>)[]): attempts is readonly Attempted[] {

@@ -320,6 +320,13 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#produce.produce(request);
   }
 
+  /** The error with which `produce` would reject the batches, also for a topic without a replica here. See `ProducePath.validate`. */
+  validate(topic: TopicName, bytes: Uint8Array, addedBytes: number): Failure | undefined {
+    const { clock, metadata, settings } = this.#options;
+    const valid = this.#produce.validate(settings(metadata.image, topic), bytes, clock.wallMs(), addedBytes);
+    return valid.ok ? undefined : valid;
+  }
+
   useTransactionGate(gate: TransactionGate): void {
     this.#joins.gate = gate;
   }
@@ -344,7 +351,7 @@ export class ReplicaManager implements TransactionPartitions {
     return committedWithin(partition, appended, { clock: this.#options.clock, timeoutMs });
   }
 
-  /** Appends records that the cluster has accepted before, so that the limits of their topic do not apply any more. */
+  /** Appends a batch of an `InternalProducer`, which has validated it. */
   appendAccepted(
     address: PartitionAddress,
     bytes: Uint8Array,

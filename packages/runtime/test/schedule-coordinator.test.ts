@@ -28,8 +28,8 @@ class ScheduleNode extends ReplicaNode {
       },
       image: () => this.replicas.image,
       newProducerId: () => Promise.resolve(7 as ProducerId),
-      deliveries: {
-        append: async (_destination, read) => {
+      producer: {
+        write: async ({ batch: read }) => {
           const bytes = await read();
           if (bytes instanceof Uint8Array) this.begun.push(bytes);
           return new Promise(() => undefined);

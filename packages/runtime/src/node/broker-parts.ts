@@ -4,6 +4,7 @@ import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogFolder } from '@tidemark/log';
 import { BrokerLifecycle } from '../broker-lifecycle.ts';
 import { FullDisk } from '../full-disk.ts';
+import { InternalProducer } from '../internal-producer.ts';
 import { InternalTopic } from '../coordinator/index.ts';
 import { GroupCoordinator, memberOverrides, shareResetOf, ShareStarts } from '../group/index.ts';
 import type { ProducerIds } from '../producer-ids.ts';
@@ -17,7 +18,6 @@ import {
   shareStateTopicSettings,
 } from '../queue/index.ts';
 import {
-  DeliveryWriter,
   ScheduleCoordinator,
   ScheduleForwarder,
   Schedules,
@@ -46,6 +46,7 @@ interface BrokerParts {
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
   readonly producerIds: ProducerIds;
+  readonly internalProducer: InternalProducer;
 }
 
 export interface TransactionParts {
@@ -157,7 +158,13 @@ export function fullDisk(
 export function replicaManager(
   { clock, codecs, log, observer }: NodePorts,
   settings: NodeSettings,
-  { self, metadata, folder, lifecycle, epoch }: Omit<BrokerParts, 'groups' | 'producerIds' | 'replicas'>,
+  {
+    self,
+    metadata,
+    folder,
+    lifecycle,
+    epoch,
+  }: Pick<BrokerParts, 'epoch' | 'folder' | 'lifecycle' | 'metadata' | 'self'>,
 ): ReplicaManager {
   return new ReplicaManager({
     ...settings.replicas,
@@ -170,6 +177,21 @@ export function replicaManager(
     readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),
     observer: observer.replicas,
     onError: (cause, doing) => log.error({ err: cause }, doing),
+  });
+}
+
+export function internalProducerOf(
+  { clock }: NodePorts,
+  { lifecycle }: NodeSettings,
+  { self, metadata, replicas }: Pick<BrokerParts, 'metadata' | 'replicas' | 'self'>,
+): InternalProducer {
+  return new InternalProducer({
+    self,
+    clock,
+    replicas,
+    requests: metadata.peerRequests,
+    image: () => metadata.image,
+    readBarrier: () => metadata.readBarrier(lifecycle.requestTimeoutMs),
   });
 }
 
@@ -247,25 +269,22 @@ export function transactionParts(
 
 export function scheduleParts(
   { clock, codecs, log, failure }: NodePorts,
-  { config, schedules: settings, lifecycle }: NodeSettings,
+  { config, schedules: settings }: NodeSettings,
   {
     self,
     metadata,
     replicas,
     producerIds,
-  }: Pick<BrokerParts, 'metadata' | 'producerIds' | 'replicas' | 'self'>,
+    internalProducer: producer,
+  }: Pick<BrokerParts, 'internalProducer' | 'metadata' | 'producerIds' | 'replicas' | 'self'>,
 ): ScheduleParts {
   const shared = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
   const onError = (cause: unknown, doing: string): void => log.error({ err: cause }, doing);
   const onFatal = (cause: unknown): void =>
     failure.raise(cause, 'the delivery of scheduled records failed because of a bug; the process exits');
-  const deliveries = new DeliveryWriter({
-    ...{ ...shared, replicas },
-    readBarrier: () => metadata.readBarrier(lifecycle.requestTimeoutMs),
-  });
   const scheduleCoordinator = new ScheduleCoordinator({
     ...settings,
-    ...{ self, clock, codecs, deliveries, onError, onFatal },
+    ...{ self, clock, codecs, producer, onError, onFatal },
     image: () => replicas.image,
     newProducerId: () => producerIds.next(),
   });

@@ -14,6 +14,7 @@ import type { BrokerLifecycle } from '../broker-lifecycle.ts';
 import type { FullDisk } from '../full-disk.ts';
 import { InternalTopic } from '../coordinator/index.ts';
 import { offsetsTopicSettings, type GroupCoordinator } from '../group/index.ts';
+import type { InternalProducer } from '../internal-producer.ts';
 import type { MetadataNode } from '../metadata-node.ts';
 import { ProducerIds } from '../producer-ids.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
@@ -22,6 +23,7 @@ import {
   brokerLifecycle,
   fullDisk,
   groupCoordinator,
+  internalProducerOf,
   registered,
   replicaManager,
   scheduleParts,
@@ -43,6 +45,7 @@ import { openMetadata } from './open-metadata.ts';
 export interface OpenBroker extends TransactionParts, ShareParts, ScheduleParts {
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIds;
+  readonly internalProducer: InternalProducer;
   readonly groups: GroupCoordinator;
   readonly offsetsTopic: InternalTopic;
   readonly transactionsTopic: InternalTopic;
@@ -139,9 +142,16 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   );
   const transactions = transactionParts(ports, settings, { self, metadata, replicas, groups, producerIds });
   parts.transactions = transactions;
+  const internalProducer = internalProducerOf(ports, settings, { self, metadata, replicas });
   const shares = shareParts(ports, settings, { self, metadata, replicas, groups });
   parts.shares = shares;
-  const schedules = scheduleParts(ports, settings, { self, metadata, replicas, producerIds });
+  const schedules = scheduleParts(ports, settings, {
+    self,
+    metadata,
+    replicas,
+    producerIds,
+    internalProducer,
+  });
   parts.schedules = schedules;
   observer.onBroker?.(replicas, groups);
   observer.onStage?.('opening the partitions');
@@ -158,6 +168,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     broker: {
       ...{ replicas, producerIds, groups, offsetsTopic, lifecycle, epoch },
       ...{ ...transactions, transactionsTopic, ...shares, ...schedules },
+      internalProducer,
     },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };

@@ -25,14 +25,14 @@ import {
 import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
+import type { InternalProducer, WriteOutcome } from '../internal-producer.ts';
 import { readPartition } from '../partition-read.ts';
 import { retried } from '../pauses.ts';
-import type { DeliveryWriter } from './delivery-writer.ts';
 
 export interface CoordinatedSchedulesParts {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly deliveries: Pick<DeliveryWriter, 'append'>;
+  readonly producer: Pick<InternalProducer, 'write'>;
   /** Memory for deliveries of all partitions. */
   readonly budget: Pick<ByteBudget, 'giveBack' | 'take'>;
 }
@@ -100,7 +100,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     const { destination, producerEpoch, baseSequence, records } = delivery;
     const id = { destination, producerEpoch, baseSequence };
     const name = partitionName(destination.topicId, destination.partition);
-    const { budget, deliveries } = this.#parts;
+    const { budget, producer } = this.#parts;
     // It was stored a little earlier than its records are due.
     const earlyMs = Math.max(...records.map(({ dueMs }) => dueMs)) - this.wallMs();
     if (earlyMs > 0) await this.pauses.wait(Math.min(earlyMs, this.#parts.settings.aheadMs));
@@ -114,8 +114,8 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
         return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
       };
       // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
-      const failed = await deliveries.append(destination, read).finally(() => budget.giveBack(takenBytes));
-      return outcomeOf(failed);
+      const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
+      return outcomeOf(await producer.write(write).finally(() => budget.giveBack(takenBytes)));
     });
     // `forget` removes the records of a deleted topic.
     if (outcome === undefined || outcome === 'gone') return;
@@ -173,8 +173,11 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
 }
 
 /** The outcome of a delivery, or an error after which it is repeated. */
-const outcomeOf = (failed: Failure | undefined): Outcome | Failure =>
-  failed === undefined ? 'delivered' : (outcomes[failed.error] ?? failed);
+function outcomeOf(outcome: WriteOutcome): Outcome | Failure {
+  if (outcome.type === 'written') return 'delivered';
+  if (outcome.type === 'throttled') return failure('THROTTLING_QUOTA_EXCEEDED');
+  return (outcome.type === 'rejected' ? outcomes[outcome.error.error] : undefined) ?? outcome.error;
+}
 
 const outcomes: { readonly [E in ErrorName]?: Outcome } = {
   // These records were delivered, and others after them.

@@ -1,4 +1,3 @@
-export { DeliveryWriter } from './delivery-writer.ts';
 export { ScheduleCoordinator, type ScheduleCoordinatorOptions } from './schedule-coordinator.ts';
 export { ScheduleForwarder } from './schedule-forwarder.ts';
 export { Schedules } from './schedules.ts';
