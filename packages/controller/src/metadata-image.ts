@@ -11,6 +11,7 @@ import {
 } from '@tidemark/core';
 import { NO_ACCESS, type AccessImage } from './access.ts';
 import type { Endpoint } from './fields.ts';
+import { deadLetterOwnerTable, type DeadLetterOwner } from './dead-letter-owners.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { groupConfigTable } from './group-configs.ts';
 import type { ImageTables } from './image-table.ts';
@@ -182,6 +183,11 @@ export class MetadataImage {
   /** The overrides of a group. It need not exist. */
   groupConfigs(groupId: string): ReadonlyMap<string, string> {
     return groupConfigTable.of(this.parts).get(groupId)?.configs ?? NO_CONFIGS;
+  }
+
+  /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
+  deadLetterOwner(groupId: string): DeadLetterOwner | undefined {
+    return deadLetterOwnerTable.of(this.parts).get(groupId);
   }
 
   /** The IDs of groups with overrides. */

@@ -22,6 +22,8 @@ export const formatLevels = {
   deletedTopics: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
   replicaRepair: 2,
+  /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */
+  deadLetterOwners: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

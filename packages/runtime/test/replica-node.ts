@@ -42,7 +42,7 @@ import {
   type ReplicaManagerOptions,
   type ReplicationSettings,
 } from '@tidemark/runtime';
-import { SimClock, SimDisk, SimNetwork, SimPrng } from '@tidemark/simulation';
+import { SimClock, simCodecs, SimDisk, SimNetwork, SimPrng } from '@tidemark/simulation';
 
 export const SELF = 1 as BrokerId;
 const MIB = 1024 * 1024;
@@ -71,8 +71,7 @@ export const REPLICATION: ReplicationSettings = {
   requestTimeoutMs: 2_000,
 };
 
-/** The tests use no compression. */
-export const codecs = {} as Codecs;
+export const codecs: Codecs = simCodecs;
 
 export function batch(...values: string[]): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 64 });

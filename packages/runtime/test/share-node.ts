@@ -15,6 +15,7 @@ import type { Codecs } from '@tidemark/record';
 import {
   DeadLetterWriter,
   defaultCoordinatorLimits,
+  InternalProducer,
   RecordInspector,
   SharePartitions,
   ShareStateCoordinator,
@@ -23,7 +24,8 @@ import {
   type ShareFetchAnswer,
   type ShareGroupSettings,
 } from '@tidemark/runtime';
-import { at, batch, ReplicaNode, SELF } from './replica-node.ts';
+import { at, batch, codecs, ReplicaNode, SELF } from './replica-node.ts';
+import { TestPolicy } from './test-policy.ts';
 
 export const WRITE_TIMEOUT_MS = 5_000;
 
@@ -43,6 +45,7 @@ export class ShareNode extends ReplicaNode {
   topicId = '' as TopicId;
   #stateTopicId = '' as TopicId;
   readonly bugs: unknown[] = [];
+  readonly policy = new TestPolicy();
   #partitions: SharePartitions | undefined;
   #states: ShareStates | undefined;
   #coordinator: ShareStateCoordinator | undefined;
@@ -85,9 +88,15 @@ export class ShareNode extends ReplicaNode {
       call: (to: NodeId) => Promise.resolve(failure('NETWORK_EXCEPTION', `node ${to} is not running`)),
       serve: () => undefined,
     };
-    const deadLetters = new DeadLetterWriter({
-      ...{ ...shared, requests, codecs: {} as Codecs, replicas: this.replicas },
+    const { replicas } = this;
+    const producer = new InternalProducer({
+      ...shared,
+      requests,
+      replicas,
+      readBarrier: () => Promise.resolve(),
     });
+    producer.usePolicy(this.policy);
+    const deadLetters = new DeadLetterWriter({ ...shared, requests, codecs, replicas, producer });
     this.#states = new ShareStates({
       ...{ ...shared, requests },
       ensureTopic: () => {

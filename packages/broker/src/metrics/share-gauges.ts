@@ -17,6 +17,23 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
       return STATES.map((state) => ({ labels: { state }, value: status[state] }));
     },
   );
+  add(
+    'tidemark_share_dead_letters_paused',
+    'Number of dead letters that wait because their topic rejects them, or because the owner of the setting lacks a permission or quota.',
+    ['group', 'error'],
+    () => {
+      const series = new Map<string, { labels: { group: string; error: string }; value: number }>();
+      for (const {
+        groupId: group,
+        count,
+        error: { error },
+      } of sharePartitions.pausedDeadLetters()) {
+        const key = `${error} ${group}`;
+        series.set(key, { labels: { group, error }, value: count + (series.get(key)?.value ?? 0) });
+      }
+      return [...series.values()];
+    },
+  );
   const byGroup = (count: Parameters<typeof sharePartitions.countsByGroup>[0]) => () =>
     [...sharePartitions.countsByGroup(count)].map(([group, value]) => ({ labels: { group }, value }));
   add(

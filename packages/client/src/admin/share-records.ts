@@ -31,6 +31,8 @@ export interface ShareRecordInfo {
   readonly memberId: string;
   /** Time until the lock expires or until the next delivery, in ms. 0 for other states than `acquired` and `waiting`. */
   readonly remainingMs: number;
+  /** Set if dead letters of the record's partition cannot be written: how many wait, and the name and message of the error. */
+  readonly pausedDeadLetters?: { readonly count: number; readonly error: string; readonly message: string };
 }
 
 export interface RecordReference extends TopicPartition {
@@ -65,6 +67,14 @@ export async function describeShareRecordOf(
     },
     timeoutMs,
   );
-  const { state, deliveryCount, memberId, remainingMs } = answer!;
-  return { state: STATES[state] ?? 'unknown', deliveryCount, memberId, remainingMs };
+  const {
+    state,
+    deliveryCount,
+    memberId,
+    remainingMs,
+    deadLetterError: error,
+    pausedDeadLetters: count,
+  } = answer!;
+  const info = { state: STATES[state] ?? 'unknown', deliveryCount, memberId, remainingMs };
+  return error ? { ...info, pausedDeadLetters: { count, error: error.name, message: error.message } } : info;
 }

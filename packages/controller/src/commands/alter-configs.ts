@@ -7,13 +7,16 @@ import {
   checkGroupOverrides,
   checkInternalTopicOverrides,
   checkTopicOverrides,
+  DEAD_LETTER_TOPIC_CONFIG,
   describeProblems,
   failure,
   flag,
   formatConfigValue,
   groupConfigs,
+  isFailure,
   listOf,
   optional,
+  ownerCodec,
   specOf,
   struct,
   text,
@@ -22,8 +25,10 @@ import {
   type ConfigKeys,
   type ConfigProblem,
   type Failure,
+  type Owner,
   type TypeOf,
 } from '@tidemark/core';
+import { checkCleanupPolicy, ownerRecords } from '../dead-letter-topics.ts';
 import { resultOf, wordOf } from '../fields.ts';
 import { applyRecords } from '../image-builder.ts';
 import type { MetadataImage } from '../metadata-image.ts';
@@ -71,10 +76,11 @@ export const alterConfigs = command({
     resources: listOf(struct({ resource: configResource, changes: listOf(configChange) })),
     validateOnly: flag,
   },
-  /** `replaced`: resources that also lose the overrides that the command does not name. */
-  optional: { listChanges: listOf(listChange), replaced: listOf(configResource) },
+  /** `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, if it sets a dead-letter topic. */
+  optional: { listChanges: listOf(listChange), replaced: listOf(configResource), owner: ownerCodec },
+  fieldFormats: { owner: 'deadLetterOwners' },
   response: { resources: listOf(resourceResult) },
-  handle: ({ resources, validateOnly, listChanges = [], replaced = [] }, context) => {
+  handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
     const { image } = context;
     const records: MetadataRecord[] = [];
     const keyOf = ({ type, name }: ConfigResource) => `${type}:${name}`;
@@ -103,13 +109,32 @@ export const alterConfigs = command({
       if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
       const altered = alter(image, target, all);
       if (!altered.ok) return { ...altered, resource };
-      records.push(...altered.records);
+      const owners = deadLetterRecords(image, resource, all, altered.records, owner);
+      if (isFailure(owners)) return { ...owners, resource };
+      records.push(...altered.records, ...owners);
       return { ok: true, resource };
     });
     if (validateOnly) return handled({ resources: results });
     return handled({ resources: results }, [...records, ...endedEligibility(records, context)]);
   },
 });
+
+/** Applies the rules for dead-letter topics to the valid `changes` of a resource, whose effects are `records`. */
+function deadLetterRecords(
+  image: MetadataImage,
+  { type, name }: ConfigResource,
+  changes: readonly ConfigChange[],
+  records: readonly MetadataRecord[],
+  owner: Owner | undefined,
+): readonly MetadataRecord[] | Failure {
+  for (const record of records) {
+    if (record.type !== 'topicConfig' || record.name !== 'cleanup.policy') continue;
+    return checkCleanupPolicy(image, name, record.value ?? '') ?? [];
+  }
+  const change =
+    type === 'group' ? changes.find((each) => each.name === DEAD_LETTER_TOPIC_CONFIG) : undefined;
+  return change === undefined ? [] : ownerRecords(image, name, change.value, owner);
+}
 
 /**
  * Eligible replicas have all committed records only because nothing is committed below min.insync.replicas. If that is lowered to the

@@ -21,6 +21,7 @@ import {
   type TopicName,
   type TypeOf,
 } from '@tidemark/core';
+import { recreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultOf, signed, textMap } from '../fields.ts';
 import { metricName, type MetadataImage, type TopicImage } from '../metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -75,13 +76,17 @@ export const createTopics = command({
     /** Validate the request without changing anything. */
     validateOnly: flag,
   },
+  /** `creator`: the principal of the client. */
+  optional: { creator: text },
+  fieldFormats: { creator: 'deadLetterOwners' },
   response: { topics: listOf(topicResult) },
-  handle: ({ topics, validateOnly }, context) => {
+  handle: ({ topics, validateOnly, creator }, context) => {
     const quota = new PartitionQuota(context);
     const newNames = new Map<string, string>();
     const records: MetadataRecord[] = [];
     const named = new Map<string, number>();
     const drawn = new Set<TopicId>();
+    const created = new Map<string, TopicId>();
     for (const { name } of topics) named.set(name, (named.get(name) ?? 0) + 1);
 
     const results = topics.map((topic): TopicResult => {
@@ -106,6 +111,7 @@ export const createTopics = command({
           ? topic.topicId
           : drawTopicId(context.prng, context.image);
       drawn.add(topicId);
+      created.set(name, topicId);
       records.push({ type: 'topic', topicId, name: name as TopicName });
       for (const [key, value] of topic.configs) {
         const plain = storedConfigText(context.image, topicConfigs, key, value);
@@ -114,6 +120,7 @@ export const createTopics = command({
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));
       return { ...result, topicId };
     });
+    records.push(...recreationRecords(context.image, created, creator));
     return handled({ topics: results }, records);
   },
 });

@@ -1,6 +1,7 @@
 // Records about groups. Their members and offsets are in `__consumer_offsets`.
 
-import { nullable, text } from '@tidemark/core';
+import { nullable, ownerCodec, text, uuid, type TopicId } from '@tidemark/core';
+import { deadLetterOwnerTable } from '../dead-letter-owners.ts';
 import { groupConfigTable } from '../group-configs.ts';
 import { changedValues, record } from './record.ts';
 
@@ -24,4 +25,25 @@ export const groupConfig = record({
           ([name, value]) => [{ groupId, name }, value === undefined ? undefined : { value }] as const,
         ),
     ),
+});
+
+export const deadLetterOwner = record({
+  type: 'deadLetterOwner',
+  code: 44,
+  format: 'deadLetterOwners',
+  key: { groupId: text },
+  fields: { owner: ownerCodec, topicId: uuid<TopicId>() },
+  apply: ({ parts }, { groupId, owner, topicId }) =>
+    deadLetterOwnerTable.put(parts, { groupId, owner, topicId }),
+  stored: (now, before) =>
+    deadLetterOwnerTable.changes(now, before).map(([{ groupId }, after]) => [{ groupId }, after]),
+});
+
+export const removeDeadLetterOwner = record({
+  type: 'removeDeadLetterOwner',
+  code: 45,
+  format: 'deadLetterOwners',
+  key: { groupId: text },
+  fields: {},
+  apply: ({ parts }, { groupId }) => deadLetterOwnerTable.delete(parts, groupId),
 });

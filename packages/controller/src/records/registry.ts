@@ -3,7 +3,7 @@
 export { cluster, featureLevel, snapshotHeader } from './cluster.ts';
 export { brokerChange, brokerConfig, registerBroker, unregisterBroker } from './broker.ts';
 export { deletedTopic, removeDeletedTopic, removeTopic, topic, topicConfig } from './topic.ts';
-export { groupConfig } from './group.ts';
+export { deadLetterOwner, groupConfig, removeDeadLetterOwner } from './group.ts';
 export { partition, partitionChange } from './partition.ts';
 export { producerIds } from './producer-ids.ts';
 export { previousScramCredential, removeScramCredential, scramCredential } from './access.ts';

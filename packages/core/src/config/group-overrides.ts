@@ -20,6 +20,8 @@ import { shareFilterRule, shareFilterSpecs } from './share-filter.ts';
 import { shareRetryRule, shareRetrySpecs } from './share-retry.ts';
 import type { ConfigProblem, ConfigSource } from './problem.ts';
 
+export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
+
 const SESSION = { min: 45_000, max: 60_000 };
 const HEARTBEAT = { min: 5_000, max: 15_000 };
 
@@ -61,7 +63,7 @@ export const groupOnlySpecs = {
   }),
   'errors.deadletterqueue.topic.name': string('', {
     ...ofGroup,
-    doc: 'The topic that gets copies of the records that a share group has given up, with their origin in headers. Without it, they are only counted.',
+    doc: 'The topic that gets copies of the records that a share group has given up, with their origin in headers. Without it, they are only counted. Brokers write the copies with the permissions and the quota of the client that has set this last.',
   }),
   ...shareFilterSpecs,
   'share.order': oneOf(['none', 'key'], 'none', {

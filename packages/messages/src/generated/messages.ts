@@ -3593,6 +3593,8 @@ export interface ShareDescribeRecordsResult {
   'deliveryCount'?: (number);
   'memberId'?: (string);
   'remainingMs'?: (number);
+  'deadLetterError'?: (ErrorDetail | null);
+  'pausedDeadLetters'?: (number);
 }
 
 export interface ShareDescribeRecordsResultOutput {
@@ -3605,6 +3607,8 @@ export interface ShareDescribeRecordsResultOutput {
   'deliveryCount': (number);
   'memberId': (string);
   'remainingMs': (number);
+  'deadLetterError': (ErrorDetailOutput | null);
+  'pausedDeadLetters': (number);
 }
 
 export interface ShareFetchRequest {

@@ -303,7 +303,13 @@ export function scheduleParts(
 export function shareParts(
   { clock, codecs, log, failure }: NodePorts,
   { config, shares }: NodeSettings,
-  { self, metadata, replicas, groups }: Pick<BrokerParts, 'groups' | 'metadata' | 'replicas' | 'self'>,
+  {
+    self,
+    metadata,
+    replicas,
+    groups,
+    internalProducer: producer,
+  }: Pick<BrokerParts, 'groups' | 'internalProducer' | 'metadata' | 'replicas' | 'self'>,
 ): ShareParts {
   const shared = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
   const onError = (cause: unknown, doing: string): void => log.error({ err: cause }, doing);
@@ -320,7 +326,7 @@ export function shareParts(
     ...{ ...shared, coordinator: shareStateCoordinator },
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
-  const deadLetters = new DeadLetterWriter({ ...shared, codecs, replicas, onError });
+  const deadLetters = new DeadLetterWriter({ ...shared, codecs, replicas, producer });
   const sharePartitions = new SharePartitions({
     ...shares,
     ...{ clock, replicas, states: shareStates, deadLetters, onError, onFatal },

@@ -143,7 +143,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const transactions = transactionParts(ports, settings, { self, metadata, replicas, groups, producerIds });
   parts.transactions = transactions;
   const internalProducer = internalProducerOf(ports, settings, { self, metadata, replicas });
-  const shares = shareParts(ports, settings, { self, metadata, replicas, groups });
+  const shares = shareParts(ports, settings, { self, metadata, replicas, groups, internalProducer });
   parts.shares = shares;
   const schedules = scheduleParts(ports, settings, {
     self,

@@ -1,9 +1,17 @@
 // Copies records that a share group has given up into batches for its dead-letter topic. The headers that tell their origin are those of
-// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `__dlq.errors.reason`.
+// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id` and `missing`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
 import type { DeadLetter, DeathCause } from '@tidemark/queue';
-import { BatchBuilder, type RecordCursor, type RecordHeader } from '@tidemark/record';
+import {
+  BatchBuilder,
+  DELAY_HEADER,
+  DELAY_LEVEL_HEADER,
+  DELIVER_AT_HEADER,
+  type BuildOptions,
+  type RecordCursor,
+  type RecordHeader,
+} from '@tidemark/record';
 import type { Partition } from '../partition.ts';
 
 export interface DeadLetterOrigin {
@@ -11,11 +19,25 @@ export interface DeadLetterOrigin {
   readonly partition: Partition;
 }
 
-/** A batch, and the offset of the last record whose dead letter is in it. */
-export interface DeadLetterBatch {
-  readonly bytes: Uint8Array;
-  readonly lastOffset: number;
+/** The dead letter of one record. */
+export interface RecordCopy {
+  readonly offset: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly RecordHeader[];
+  /** About the size of the headers that tell the origin. */
+  readonly addedBytes: number;
 }
+
+const PREFIX = '__dlq.errors.';
+/** They get another name, so that a dead letter does not expire, and is not delayed when it is sent again. */
+const TIME_HEADERS: ReadonlySet<string> = new Set([
+  EXPIRATION_HEADER,
+  DELIVER_AT_HEADER,
+  DELAY_HEADER,
+  DELAY_LEVEL_HEADER,
+]);
+const MISSING = originHeader('missing', 'The record was deleted from its topic before it was copied.');
 
 const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> = {
   rejected: () => 'A consumer has rejected the record.',
@@ -24,64 +46,78 @@ const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> 
 };
 
 /**
- * Copies records of `letter` from `firstOffset` on, up to about `maxBytes`. Records that were deleted or cannot be read have dead letters without
- * key and value. `cursor` contains the batch with the first one, or none if it was deleted.
+ * Copies at least one record of `letter` from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
+ * if it was deleted. The copies are views of its memory.
  */
-export function deadLetterBatch(
+export function copyRecords(
   letter: DeadLetter,
   firstOffset: number,
   cursor: RecordCursor | undefined,
   origin: DeadLetterOrigin,
-  timestampMs: TimestampMs,
   maxBytes: number,
-): DeadLetterBatch {
-  const builder = new BatchBuilder({ capacityBytes: 16_384 });
+): readonly RecordCopy[] {
+  const copies: RecordCopy[] = [];
   let hasRecord = cursor?.next() === true;
-  let offset = firstOffset;
-  for (; offset <= letter.lastOffset && (offset === firstOffset || builder.sizeBytes < maxBytes); offset++) {
+  for (
+    let offset = firstOffset, sizeBytes = 0;
+    offset <= letter.lastOffset && sizeBytes < maxBytes;
+    offset++
+  ) {
     while (hasRecord && cursor!.offset < offset) hasRecord = cursor!.next();
     // The rest is in a later batch.
     if (!hasRecord && offset > firstOffset) break;
-    const isFound = hasRecord && cursor!.offset === offset;
-    const headers = originHeaders(letter, offset, origin);
-    if (isFound) {
-      const own = cursor!.headers().map(withoutExpiration);
-      builder.append(timestampMs, cursor!.key(), cursor!.value(), [...own, ...headers]);
-    } else builder.append(timestampMs, null, null, headers);
+    const added = originHeaders(letter, offset, origin);
+    const record = hasRecord && cursor!.offset === offset ? cursor : undefined;
+    const [key, value] = [record?.key() ?? null, record?.value() ?? null];
+    const headers = record === undefined ? [...added, MISSING] : [...ownHeaders(record.headers()), ...added];
+    copies.push({ offset, key, value, headers, addedBytes: sizeOf(added) });
+    sizeBytes += (key?.length ?? 0) + (value?.length ?? 0) + sizeOf(headers);
   }
-  return { bytes: builder.build().slice(), lastOffset: offset - 1 };
+  return copies;
 }
 
-/** The dead letter must not expire, too, so the header gets another name. */
-const withoutExpiration = (header: RecordHeader): RecordHeader =>
-  header.key === EXPIRATION_HEADER ? { ...header, key: `__dlq.errors.${header.key}` } : header;
-
-/** A single dead letter without the content of the record, which is too large for the topic. */
-export function emptyDeadLetter(
-  letter: DeadLetter,
-  offset: number,
-  origin: DeadLetterOrigin,
+export function batchOf(
+  copies: readonly RecordCopy[],
   timestampMs: TimestampMs,
-): DeadLetterBatch {
-  return deadLetterBatch({ ...letter, lastOffset: offset }, offset, undefined, origin, timestampMs, 0);
+  options: BuildOptions,
+): Uint8Array {
+  const builder = new BatchBuilder({ capacityBytes: 16_384 });
+  for (const { key, value, headers } of copies) builder.append(timestampMs, key, value, headers);
+  return builder.build(options);
 }
+
+/** A record that was a dead letter before loses the headers of that time, so that they do not accumulate. */
+const ownHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =>
+  headers
+    .filter(({ key }) => !key.startsWith(PREFIX))
+    .map((header) =>
+      TIME_HEADERS.has(header.key) ? { key: PREFIX + header.key, value: header.value } : header,
+    );
+
+/** Each header has two lengths, which usually take up to 4 bytes. */
+const sizeOf = (headers: readonly RecordHeader[]): number =>
+  headers.reduce((sum, { key, value }) => sum + 4 + key.length + (value?.length ?? 0), 0);
 
 function originHeaders(
   { cause, deliveryCount, reason }: DeadLetter,
   offset: number,
-  { groupId, partition: { topic, index } }: DeadLetterOrigin,
+  { groupId, partition }: DeadLetterOrigin,
 ): readonly RecordHeader[] {
   const message = MESSAGES[cause](deliveryCount);
-  const headers = {
-    ...{ topic, partition: index, offset, group: groupId },
-    'delivery.count': deliveryCount,
-    reason: cause,
-    message: reason === undefined ? message : `${message.slice(0, -1)}: ${reason}`,
-  };
-  return Object.entries(headers).map(([name, value]) => ({
-    key: `__dlq.errors.${name}`,
-    value: encodeUtf8(String(value)),
-  }));
+  return [
+    originHeader('topic', partition.topic),
+    originHeader('topic.id', partition.topicId),
+    originHeader('partition', partition.index),
+    originHeader('offset', offset),
+    originHeader('group', groupId),
+    originHeader('delivery.count', deliveryCount),
+    originHeader('reason', cause),
+    originHeader('message', reason === undefined ? message : `${message.slice(0, -1)}: ${reason}`),
+  ];
+}
+
+function originHeader(name: string, value: string | number): RecordHeader {
+  return { key: PREFIX + name, value: encodeUtf8(String(value)) };
 }
 
 export const originName = ({ groupId, partition }: DeadLetterOrigin): string =>

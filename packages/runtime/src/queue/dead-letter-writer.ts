@@ -1,15 +1,15 @@
-// Writes the dead letters of share groups to their topics, on any broker.
+// Writes the dead letters of share groups to their topics, for the owner of the setting.
 //
-// Contract: retries until a dead letter is stored, because its record is not delivered again. After a crash, some can be written twice.
+// Contract: a dead letter contains the whole record or is not written. Nothing is retried here. After a timeout or a crash, some can be written twice.
 
 import {
   byteString,
+  DEAD_LETTER_TOPIC_CONFIG,
   failure,
   integer,
   isFailure,
   struct,
   topicName,
-  type BrokerId,
   type ErrorName,
   type Failure,
   type Offset,
@@ -17,152 +17,160 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { DeadLetter } from '@tidemark/queue';
-import { RecordCursor, type Codecs } from '@tidemark/record';
-import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
+import { readBatchHeader, RecordCursor, type Codecs, type CompressionType } from '@tidemark/record';
+import { batchedCalls, type CallContext } from '../calls/index.ts';
+import type { InternalProducer, InternalWrite, WriteOutcome } from '../internal-producer.ts';
 import { requestKinds } from '../leader-requests.ts';
 import { readPartition } from '../partition-read.ts';
-import { RetryPause, type Pauses } from '../pauses.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
-import {
-  deadLetterBatch,
-  emptyDeadLetter,
-  originName,
-  type DeadLetterBatch,
-  type DeadLetterOrigin,
-} from './dead-letter-batches.ts';
+import { batchOf, copyRecords, type DeadLetterOrigin, type RecordCopy } from './dead-letter-batches.ts';
 
 export interface DeadLetterWriterOptions extends CallContext {
   readonly codecs: Codecs;
+  readonly producer: Pick<InternalProducer, 'check' | 'write'>;
   readonly replicas: Pick<ReplicaManager, 'produce'>;
-  /** Called when an error is retried, for the process log. */
-  readonly onError: (cause: unknown, doing: string) => void;
 }
 
-interface DeadLetterMessage {
-  readonly topic: TopicName;
-  readonly partition: PartitionIndex;
-  readonly bytes: Uint8Array;
+/** What became of the dead letters after those of the previous result, up to `lastOffset`. */
+export interface DeadLetterResult {
+  readonly lastOffset: number;
+  readonly outcome: WriteOutcome;
 }
 
-const TIMEOUT_MS = 10_000;
-const RETRY = { firstMs: 50, maxMs: 10_000 };
+type Destination = Omit<InternalWrite, 'batch'>;
+
+/** Copies of records, with the compression and the size of the batch that contains the records. */
+interface Source {
+  readonly copies: readonly RecordCopy[];
+  readonly compression: CompressionType;
+  readonly sizeBytes: number;
+}
+
 /** Larger records have a batch of their own. */
 const BATCH_BYTES = 256 * 1024;
 
-/** The record cannot be copied, so its dead letter only tells where it was. */
-const CONTENT_ERRORS: ReadonlySet<ErrorName> = new Set([
+/** These errors of a read concern the record, not its partition. */
+const UNREADABLE: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',
+  'INVALID_RECORD',
+  'KAFKA_STORAGE_ERROR',
   'MESSAGE_TOO_LARGE',
-  'OFFSET_OUT_OF_RANGE',
 ]);
-
-const codec = struct<DeadLetterMessage>({
-  topic: topicName,
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
-  bytes: byteString,
-});
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions;
-  readonly #calls: BrokerCalls<DeadLetterMessage, undefined>;
 
   constructor(options: DeadLetterWriterOptions) {
     this.#options = options;
-    this.#calls = batchedCalls(options, {
-      kind: requestKinds.deadLetters,
-      timeoutMs: TIMEOUT_MS,
-      request: codec,
-      handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
-    });
+    serveLevel1(options);
   }
 
   /**
-   * Writes dead letters of the records in `letter` from `firstOffset` on. Returns the offset after those that are stored. It is lower than the end
-   * of `letter` if there are many, and `firstOffset` if `pauses` was closed or the group has no dead-letter topic any more.
+   * Makes one attempt for the first records of `letter` from `firstOffset` on. Returns at least one result. A batch is rejected only for a single
+   * record. An outcome that concerns the other records, too, is the last one.
    */
   async write(
     letter: DeadLetter,
     firstOffset: number,
     origin: DeadLetterOrigin,
-    topic: () => TopicName | undefined,
-    pauses: Pauses,
-  ): Promise<number> {
-    const { clock, onError } = this.#options;
-    let content: 'many' | 'one' | 'none' = 'many';
-    const pause = new RetryPause(pauses, RETRY);
-    while (!pauses.isClosed) {
-      const batch =
-        content === 'none'
-          ? emptyDeadLetter(letter, firstOffset, origin, clock.wallMs())
-          : await this.#copy(letter, firstOffset, origin, content === 'many' ? BATCH_BYTES : 0);
-      const target = topic();
-      if (target === undefined) return firstOffset;
-      const failed = isFailure(batch) ? batch : await this.#send(target, origin.partition.index, batch.bytes);
-      if (failed === undefined) return (batch as DeadLetterBatch).lastOffset + 1;
-      // A single record may be small enough.
-      if (content === 'many' && failed.error === 'MESSAGE_TOO_LARGE') content = 'one';
-      else if (content !== 'none' && CONTENT_ERRORS.has(failed.error)) {
-        onError(failed, `writing ${originName(origin)}: that of record ${firstOffset} has no key and value`);
-        content = 'none';
-      } else {
-        if (pause.isLongest) onError(failed, `writing ${originName(origin)}, which is retried`);
-        await pause.wait();
-      }
-    }
-    return firstOffset;
+    topic: TopicName,
+  ): Promise<readonly DeadLetterResult[]> {
+    const first = (outcome: WriteOutcome): readonly DeadLetterResult[] => [
+      { lastOffset: firstOffset, outcome },
+    ];
+    const destination = this.#destination(origin, topic);
+    if (isFailure(destination)) return first({ type: 'rejected', scope: 'destination', error: destination });
+    const blocked = this.#options.producer.check(destination);
+    if (blocked !== undefined) return first(blocked);
+    const source = await this.#read(letter, firstOffset, origin);
+    if (!isFailure(source)) return this.#write(destination, source, source.copies);
+    if (UNREADABLE.has(source.error)) return first({ type: 'rejected', scope: 'batch', error: source });
+    return first({ type: 'retriable', error: source });
   }
 
-  async #copy(
-    letter: DeadLetter,
-    firstOffset: number,
-    origin: DeadLetterOrigin,
-    maxBytes: number,
-  ): Promise<DeadLetterBatch | Failure> {
-    const { clock, codecs } = this.#options;
-    const outcome = await readPartition(origin.partition, {
+  #destination({ groupId, partition }: DeadLetterOrigin, name: TopicName): Destination | Failure {
+    const image = this.#options.image();
+    const topic = image.topicByName(name);
+    if (topic === undefined) {
+      return failure('UNKNOWN_TOPIC_OR_PARTITION', `the dead-letter topic ${name} does not exist: create it`);
+    }
+    const chosen = image.deadLetterOwner(groupId);
+    if (chosen !== undefined && chosen.topicId !== topic.id) {
+      const message = `the dead-letter topic ${name} was created again, but not by ${chosen.owner.principal}: set ${DEAD_LETTER_TOPIC_CONFIG} again to use it`;
+      return failure('INCONSISTENT_TOPIC_ID', message);
+    }
+    // The partition is chosen as in Kafka.
+    const index = (partition.index % topic.partitions.length) as PartitionIndex;
+    return { topicId: topic.id, partition: index, owner: chosen?.owner, source: partition.topic };
+  }
+
+  async #read(letter: DeadLetter, firstOffset: number, origin: DeadLetterOrigin): Promise<Source | Failure> {
+    const { codecs } = this.#options;
+    const read = await readPartition(origin.partition, {
       offset: firstOffset as Offset,
       currentLeaderEpoch: undefined,
       isolationLevel: undefined,
       maxBytes: 1,
       atLeastOne: true,
     });
-    const [part] = outcome.parts;
+    const [part] = read.parts;
     if (part === undefined) {
-      const { failure: refused, highWatermark } = outcome;
-      if (refused !== undefined) return refused;
-      return highWatermark > firstOffset
-        ? failure('OFFSET_OUT_OF_RANGE', 'the record was deleted')
-        : failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
+      if (read.failure !== undefined && read.failure.error !== 'OFFSET_OUT_OF_RANGE') return read.failure;
+      if (read.highWatermark <= firstOffset)
+        return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
+      return {
+        copies: copyRecords(letter, firstOffset, undefined, origin, BATCH_BYTES),
+        compression: 'none',
+        sizeBytes: 0,
+      };
     }
     const cursor = new RecordCursor({ codecs });
     cursor.load(part, firstOffset);
-    return deadLetterBatch(letter, firstOffset, cursor, origin, clock.wallMs(), maxBytes);
+    const copies = copyRecords(letter, firstOffset, cursor, origin, BATCH_BYTES);
+    const { compression, sizeBytes } = readBatchHeader(part);
+    return cursor.failure ?? { copies, compression, sizeBytes };
   }
 
-  /** The partition is chosen as in Kafka. */
-  #send(topic: TopicName, source: number, bytes: Uint8Array): Promise<Failure | undefined> {
-    const found = this.#options.image().topicByName(topic);
-    if (found === undefined) {
-      const message = `the dead-letter topic ${topic} does not exist: create it`;
-      return Promise.resolve(failure('UNKNOWN_TOPIC_OR_PARTITION', message));
-    }
-    const partition = (source % found.partitions.length) as PartitionIndex;
-    const leader = found.partitions[partition]!.leader as BrokerId;
-    if (leader >= 0) return this.#calls.call(leader, { topic, partition, bytes });
-    return Promise.resolve(failure('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader`));
+  /** Halves a rejected batch until the records that cause the error are found. */
+  async #write(
+    destination: Destination,
+    source: Source,
+    copies: readonly RecordCopy[],
+  ): Promise<readonly DeadLetterResult[]> {
+    const { clock, codecs, producer } = this.#options;
+    const bytes = batchOf(copies, clock.wallMs(), { compression: source.compression, codecs });
+    // A record that fits into the topic as it was produced also fits as a dead letter, despite more headers and a weaker compression.
+    const addedBytes =
+      copies.length > 1 ? 0 : Math.max(copies[0]!.addedBytes, bytes.length - source.sizeBytes);
+    const outcome = await producer.write({ ...destination, addedBytes, batch: () => Promise.resolve(bytes) });
+    if (copies.length === 1 || !isRecordError(outcome))
+      return [{ lastOffset: copies.at(-1)!.offset, outcome }];
+    const half = copies.length >> 1;
+    const results = await this.#write(destination, source, copies.slice(0, half));
+    const last = results.at(-1)!.outcome;
+    if (last.type !== 'written' && !isRecordError(last)) return results;
+    return [...results, ...(await this.#write(destination, source, copies.slice(half)))];
   }
+}
 
-  async #append(
-    { topic, partition, bytes }: DeadLetterMessage,
-    timeoutMs: number,
-  ): Promise<Failure | undefined> {
-    const address = { topic, topicId: undefined, partition };
-    const { outcomes } = this.#options.replicas.produce({
-      ...{ acks: 'all', timeoutMs },
-      // The log modifies the bytes, and the caller may send them again.
-      partitions: [{ address, currentLeaderEpoch: undefined, bytes: bytes.slice() }],
-    });
-    const [outcome] = await outcomes;
-    return isFailure(outcome?.failure) ? outcome.failure : undefined;
-  }
+const isRecordError = (outcome: WriteOutcome): boolean =>
+  outcome.type === 'rejected' && outcome.scope === 'batch';
+
+/** Brokers of the first supported version send their dead letters with a request of their own. */
+function serveLevel1(options: DeadLetterWriterOptions): void {
+  batchedCalls(options, {
+    kind: requestKinds.deadLetters,
+    timeoutMs: 0,
+    request: struct({ topic: topicName, partition: integer<PartitionIndex>(2 ** 31 - 1), bytes: byteString }),
+    handle: async (requests, timeoutMs) => {
+      const partitions = requests.map(({ topic, partition, bytes }) => ({
+        address: { topic, topicId: undefined, partition },
+        currentLeaderEpoch: undefined,
+        // The log modifies the bytes.
+        bytes: bytes.slice(),
+      }));
+      const outcomes = await options.replicas.produce({ acks: 'all', timeoutMs, partitions }).outcomes;
+      return outcomes.map((outcome) => outcome.failure);
+    },
+  });
 }

@@ -31,7 +31,7 @@ import type { LeadingReplica } from '../replica/leading-replica.ts';
 import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
-import { PendingDeadLetters } from './pending-dead-letters.ts';
+import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
 import { bytesOf, deliverableBatches } from './read-batches.ts';
 import { RecordReader } from './record-reader.ts';
 import type { RecordInspector } from './record-inspector.ts';
@@ -52,6 +52,7 @@ export interface SharePartitionLeaderOptions {
   readonly writeTimeoutMs: number;
   /** Called once, when this instance cannot be used any more. */
   readonly onEnd: () => void;
+  readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
@@ -78,6 +79,8 @@ export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
   readonly ok: true;
   /** Time until the lock expires, or until the next delivery. */
   readonly remainingMs?: number | undefined;
+  /** Of the whole partition. */
+  readonly pausedDeadLetters: PausedDeadLetters | undefined;
 }
 
 /** Records for a member, with the batches that contain them. */
@@ -144,6 +147,10 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Undefined while the state is being loaded. */
   get status(): SharePartitionStatus | undefined {
     return this.#records?.status;
+  }
+
+  get pausedDeadLetters(): PausedDeadLetters | undefined {
+    return this.#deadLetters?.paused;
   }
 
   /** Number of records that were given up without a dead letter. */
@@ -249,8 +256,14 @@ export class SharePartitionLeader implements PartitionWatcher {
     const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const { deadlineMs, ...described } = this.#records!.describe(offset);
-    if (deadlineMs === undefined) return { ok: true, ...described };
-    return { ok: true, ...described, remainingMs: Math.max(0, deadlineMs - this.#time.nowMs) };
+    const { pausedDeadLetters } = this;
+    if (deadlineMs === undefined) return { ok: true, ...described, pausedDeadLetters };
+    return {
+      ok: true,
+      ...described,
+      pausedDeadLetters,
+      remainingMs: Math.max(0, deadlineMs - this.#time.nowMs),
+    };
   }
 
   /** The member has not received these records. */
@@ -365,6 +378,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#deadLetters = new PendingDeadLetters({
       ...{ records: this.#records, origin: { groupId: id.groupId, partition }, pauses: this.#pauses },
       ...{ writer: deadLetters, onFatal, topic: () => this.#deadLetterTopic, stored: () => this.#stored() },
+      clock: this.#options.clock,
+      onError: this.#options.onError,
     });
     partition.watch(this);
     this.#changed();

@@ -10,6 +10,7 @@ import type { LeadingReplica } from '../replica/leading-replica.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
 import { SharePartitionLeader, type DescribedRecord } from './share-partition-leader.ts';
@@ -176,6 +177,15 @@ export class SharePartitions implements LeadershipListener {
       for (const [groupId, leader] of groups) addTo(counts, groupId, leader[count]);
     }
     return counts;
+  }
+
+  /** One entry for each partition of a group whose dead letters cannot be written. */
+  pausedDeadLetters(): readonly (PausedDeadLetters & { readonly groupId: string })[] {
+    return [...this.#led.values()].flatMap(({ groups }) =>
+      [...groups].flatMap(([groupId, { pausedDeadLetters: paused }]) =>
+        paused === undefined ? [] : [{ ...paused, groupId }],
+      ),
+    );
   }
 
   /** Ends all waits and rejects later requests. */

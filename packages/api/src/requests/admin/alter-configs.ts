@@ -13,7 +13,7 @@ import type { NodeContext } from '../../node.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onConfigs } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
-import { checkDeadLetterTopic } from './dead-letter-topic.ts';
+import { checkDeadLetterTopic, ownerOf } from './dead-letter-topic.ts';
 
 const OPERATIONS = {
   CONFIG_OPERATION_UNSPECIFIED: 'set',
@@ -68,6 +68,9 @@ export const alterConfigs = defineRequest({
     const accepted = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
     const listChanges = accepted.flatMap((each) => each.listChanges);
     const replaced = accepted.flatMap(({ resource, replace }) => (replace ? [resource] : []));
+    const owner = accepted.some(({ resource }) => resource.type === 'group')
+      ? ownerOf(context, call.caller)
+      : undefined;
     const command = {
       type: 'alterConfigs',
       resources: accepted.map(({ resource, changes }) => ({ resource, changes })),
@@ -75,6 +78,7 @@ export const alterConfigs = defineRequest({
       // Controllers of earlier versions reject these fields.
       ...(listChanges.length > 0 && { listChanges }),
       ...(replaced.length > 0 && { replaced }),
+      ...(owner && { owner }),
     } as const;
     const response = await decided(context, call, command, 0);
     const results = inPlace(wanted, isFailure(response) ? response : { results: response.resources });

@@ -1,11 +1,21 @@
 // Brokers write the dead letters of a share group for its workers. To choose the topic, a client must therefore be allowed to write to it.
 
-import { failure, isInternalTopic, topicConfigOf, type Failure } from '@tidemark/core';
+import {
+  DEAD_LETTER_TOPIC_CONFIG as SETTING,
+  failure,
+  isInternalTopic,
+  topicConfigOf,
+  type Failure,
+  type Owner,
+} from '@tidemark/core';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node.ts';
 
-const SETTING = 'errors.deadletterqueue.topic.name';
+/** The client as commands name it, so that the controller can tell who owns dead-letter settings. Undefined below `metadata.version` 2. */
+export function ownerOf({ metadata }: NodeContext, { principal, host, clientId }: Caller): Owner | undefined {
+  return metadata.image.allows('deadLetterOwners') ? { principal, host, clientId } : undefined;
+}
 
 /** Checks the changes of a group's configs. */
 export function checkDeadLetterTopic(

@@ -6,6 +6,7 @@ import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/me
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import type { NodeContext } from '../../node.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { ownerOf } from '../admin/dead-letter-topic.ts';
 import { decided, whenHosted } from '../decided.ts';
 import { metadataAnswer } from './metadata-answers.ts';
 import { checkedByHandler } from '../../access/access-rule.ts';
@@ -57,7 +58,13 @@ async function createMissing(
     assignments: [],
     configs: new Map<string, string>(),
   }));
-  const created = await decided(context, call, { type: 'createTopics', topics, validateOnly: false }, 0);
+  const creator = ownerOf(context, caller)?.principal;
+  const created = await decided(
+    context,
+    call,
+    { type: 'createTopics', topics, validateOnly: false, creator },
+    0,
+  );
   if (isFailure(created)) {
     context.log.warn({ failure: created }, 'topics could not be created automatically');
     return;

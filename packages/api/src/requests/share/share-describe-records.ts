@@ -1,10 +1,11 @@
 // Tells an operator what a share group has done with single records.
 
 import { isFailure, type Failure, type Offset } from '@tidemark/core';
-import type {
-  ShareDescribeRecordsRequestOutput,
-  ShareDescribeRecordsResponse,
-  ShareRecordState,
+import {
+  failureDetail,
+  type ShareDescribeRecordsRequestOutput,
+  type ShareDescribeRecordsResponse,
+  type ShareRecordState,
 } from '@tidemark/messages';
 import type { PartitionAddress } from '@tidemark/runtime';
 import type { DescribedState } from '@tidemark/queue';
@@ -55,10 +56,11 @@ export const shareDescribeRecords = defineRequest({
       (wire, found) => {
         if (isFailure(found)) return shareAnswer(context, wire, found);
         const { topic, topicId, partition } = wire;
-        const { state, deliveryCount, member, remainingMs } = found;
+        const { state, deliveryCount, member, remainingMs, pausedDeadLetters: paused } = found;
         return {
           ...{ topic, topicId, partition, state: STATES[state], deliveryCount },
           ...{ memberId: member ?? '', remainingMs: Math.ceil(remainingMs ?? 0) },
+          ...(paused && { pausedDeadLetters: paused.count, deadLetterError: failureDetail(paused.error) }),
         };
       },
     );

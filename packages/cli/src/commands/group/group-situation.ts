@@ -4,6 +4,7 @@ import type { Admin, CommittedOffset, GroupInfo, TopicPartition } from '@tidemar
 import { TidemarkError } from '@tidemark/core';
 import { unstablePartitions, type UnstablePartition } from '../transaction/unstable-partitions.ts';
 import { nameOf, partitionRanges, type PartitionEnds } from '../../partition-selection.ts';
+import type { PausedDeadLetters } from './paused-dead-letters.ts';
 
 export interface GroupPartitionRow extends TopicPartition {
   /** -1 if there is no committed offset. In share groups, all records before this offset are finished. */
@@ -26,6 +27,8 @@ export interface GroupSituation extends GroupInfo {
    * `isolation.level=read_committed` are blocked there.
    */
   readonly blocked: readonly UnstablePartition[];
+  /** Only in `tidemark group describe` of a share group. */
+  readonly pausedDeadLetters?: readonly PausedDeadLetters[];
   /** Sum over all partitions with a known lag. */
   readonly totalLag: number;
   readonly partitions: readonly GroupPartitionRow[];

@@ -84,6 +84,11 @@ export function groupView(group: GroupSituation, wide: boolean, nowMs: number): 
     ]) +
       waitTexts(group.blocked, nowMs)
         .map((text) => hanging('BLOCKED      ', text))
+        .join('') +
+      (group.pausedDeadLetters ?? [])
+        .map(({ topic, partition, count, message }) =>
+          hanging('PAUSED       ', `dead letters of ${topic}:${partition} (${count} waiting): ${message}`),
+        )
         .join(''),
     renderTable(group.partitions, group.type === 'share' ? shareColumns : partitionColumns, { wide }),
     hasEpochs && group.members.length > 0 ? renderTable(group.members, epochColumns, { wide }) : '',

@@ -15,6 +15,7 @@ import {
   listColumns,
   type LagRow,
 } from './group-view.ts';
+import { pausedDeadLetters } from './paused-dead-letters.ts';
 
 export async function listGroups(
   context: CommandContext,
@@ -53,7 +54,11 @@ export async function describeGroup(
   const texts = await withAdmin(context.cluster, async (admin) => {
     const found: string[] = [];
     for (const groupId of groupIds) {
-      const group = await groupSituation(admin, groupId);
+      const situation = await groupSituation(admin, groupId);
+      const group =
+        situation.type === 'share'
+          ? { ...situation, pausedDeadLetters: await pausedDeadLetters(admin, groupId, situation.partitions) }
+          : situation;
       found.push(
         renderDocument(context.output ?? 'table', group, (wide) => groupView(group, wide, Date.now())),
       );

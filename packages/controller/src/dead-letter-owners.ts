@@ -1,0 +1,16 @@
+// The client that has chosen the dead-letter topic of a group. Brokers write the dead letters with its permissions and its quota.
+
+import type { Owner, TopicId } from '@tidemark/core';
+import { ImageTable } from './image-table.ts';
+
+export interface DeadLetterOwner {
+  readonly groupId: string;
+  readonly owner: Owner;
+  /** The topic that the owner has chosen. Another user could create a topic with the same name in order to read the dead letters. */
+  readonly topicId: TopicId;
+}
+
+export const deadLetterOwnerTable = new ImageTable<DeadLetterOwner>(
+  'deadLetterOwners',
+  ({ groupId }) => groupId,
+);
