@@ -5,6 +5,7 @@ export { sizeOf } from './fetch.ts';
 export * from './fetch-session.ts';
 export * from './internal-producer.ts';
 export * from './partition.ts';
+export { sizeOfBatchesAt } from './partition-read.ts';
 export * from './periodic-task.ts';
 export * from './producer-ids.ts';
 export * from './replica-manager.ts';

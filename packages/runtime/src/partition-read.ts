@@ -97,6 +97,24 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     : outcomeOf(answer);
 }
 
+/** The size of the batches that contain these offsets, each counted once. Those that cannot be read count as 0. */
+export async function sizeOfBatchesAt(partition: Partition, offsets: readonly number[]): Promise<number> {
+  let [sizeBytes, endOffset] = [0, 0];
+  for (const offset of offsets.toSorted((one, other) => one - other)) {
+    if (offset < endOffset) continue;
+    const read = await readPartition(partition, {
+      offset: offset as Offset,
+      currentLeaderEpoch: undefined,
+      isolationLevel: undefined,
+      maxBytes: 1,
+      atLeastOne: true,
+    });
+    sizeBytes += read.sizeBytes;
+    endOffset = read.nextOffset;
+  }
+  return sizeBytes;
+}
+
 /** Whether the reader could read on after this outcome. */
 export function hasMore(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
   const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;

@@ -8,6 +8,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { answerPartitions, checkOffset, checkPartitionCount } from '../partitions.ts';
+import { chargeResend } from './resend-quota.ts';
 import { shareAnswer } from './share-requests.ts';
 
 interface Accepted {
@@ -34,12 +35,14 @@ export const shareRedeliver = defineRequest({
         const refused = permission(wire) ?? wrongOffsets(wire.offsets);
         return refused ?? { address, offsets: wire.offsets };
       },
-      (accepted) =>
-        Promise.all(
+      async (accepted) => {
+        await chargeResend(context, call, accepted);
+        return Promise.all(
           accepted.map(({ address, offsets }) =>
             context.sharePartitions.redeliver(request.groupId, address, offsets),
           ),
-        ),
+        );
+      },
       (wire, failed) => shareAnswer(context, wire, failed),
     );
     return { results };
