@@ -1,5 +1,6 @@
 // Reads the dead letters of a share group from its dead-letter topic. Other groups can use the same topic.
 import { Consumer, type Admin, type ConsumerRecord } from '@tidemark/client';
+import { isTopicName } from '@tidemark/core';
 import { clientOptions, withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes } from '../../exit.ts';
@@ -8,6 +9,8 @@ import { resolveSpans } from '../records/record-range.ts';
 export interface DeadLetter {
   /** `TOPIC:PARTITION:OFFSET` of the original record. */
   readonly origin: string;
+  /** The ID of the original record's topic. Empty in dead letters of earlier versions. */
+  readonly topicId: string;
   readonly deliveryCount: number;
   readonly reason: string;
   /** When the group gave the record up, in ms since the Unix epoch. */
@@ -31,6 +34,24 @@ export async function deadLetterTopics(
     if (error !== undefined) throw error;
     return entries.find(({ name }) => name === SETTING)?.value || undefined;
   });
+}
+
+/** Whether the topic of a dead letter's record was deleted. Its `origin` can then name another record. */
+export type IsTopicDeleted = (letter: Pick<DeadLetter, 'origin' | 'topicId'>) => boolean;
+
+/** Looks up the topics of these `origin`s. */
+export async function deletedTopicCheck(admin: Admin, origins: readonly string[]): Promise<IsTopicDeleted> {
+  const topicOf = (origin: string): string => origin.split(':')[0]!;
+  const names = [...new Set(origins.map(topicOf))].filter(isTopicName);
+  const topics = new Map(
+    (names.length === 0 ? [] : await admin.describeTopics(names)).map((each) => [each.name, each]),
+  );
+  return ({ origin, topicId }) => {
+    const topic = topics.get(topicOf(origin));
+    if (topic === undefined) return false;
+    if (topic.error !== undefined) return topic.error.error === 'UNKNOWN_TOPIC_OR_PARTITION';
+    return topicId !== '' && topicId !== topic.topicId;
+  };
 }
 
 /** Calls `visit` with each dead letter that the group has at the moment, in the order of each partition. */
@@ -70,7 +91,7 @@ export async function readDeadLetters(
 }
 
 function letterOf(copy: ConsumerRecord<Uint8Array, Uint8Array>, groupId: string): DeadLetter | undefined {
-  // A record that has died twice has the headers of both times.
+  // With earlier versions, a record that has died twice has the headers of both times.
   const read = (name: string): string => {
     const value = copy.headers.findLast(({ key }) => key === PREFIX + name)?.value;
     return value == null ? '' : Buffer.from(value).toString();
@@ -78,6 +99,7 @@ function letterOf(copy: ConsumerRecord<Uint8Array, Uint8Array>, groupId: string)
   if (read('group') !== groupId) return undefined;
   return {
     origin: `${read('topic')}:${read('partition')}:${read('offset')}`,
+    topicId: read('topic.id'),
     deliveryCount: Number(read('delivery.count')),
     reason: read('message'),
     timestampMs: copy.timestampMs,

@@ -6,7 +6,7 @@ import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
 import { nameOf, partitionRanges } from '../../partition-selection.ts';
-import { deadLetterTopics, readDeadLetters, type DeadLetter } from './dead-letters.ts';
+import { deadLetterTopics, deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
 
 interface TopicRow {
   readonly groupId: string;
@@ -15,7 +15,11 @@ interface TopicRow {
   readonly records: number;
 }
 
-type LetterRow = Omit<DeadLetter, 'copy'>;
+type Letter = Omit<DeadLetter, 'copy'>;
+type LetterRow = Letter & { readonly isTopicDeleted: boolean };
+
+const recordText = ({ origin, isTopicDeleted }: LetterRow): string =>
+  isTopicDeleted ? `${origin} (deleted topic)` : origin;
 
 const topicColumns: readonly Column<TopicRow>[] = [
   { header: 'group', cell: ({ groupId }) => groupId },
@@ -24,7 +28,7 @@ const topicColumns: readonly Column<TopicRow>[] = [
 ];
 
 const letterColumns: readonly Column<LetterRow>[] = [
-  { header: 'record', cell: ({ origin }) => origin },
+  { header: 'record', cell: recordText },
   { header: 'deliveries', cell: ({ deliveryCount }) => deliveryCount, align: 'right' },
   { header: 'time', cell: ({ timestampMs }) => isoTime(timestampMs) },
   { header: 'reason', cell: ({ reason }) => reason, optional: true },
@@ -36,20 +40,29 @@ export async function listDeadLetters(
   { num }: { readonly num: number },
 ): Promise<undefined> {
   if (groupId === undefined) return listTopics(context);
-  let rows: LetterRow[] = [];
+  let rows: Letter[] = [];
   let count = 0;
-  await readDeadLetters(context, groupId, ({ origin, deliveryCount, reason, timestampMs }) => {
+  await readDeadLetters(context, groupId, ({ origin, topicId, deliveryCount, reason, timestampMs }) => {
     count += 1;
-    rows.push({ origin, deliveryCount, reason, timestampMs });
+    rows.push({ origin, topicId, deliveryCount, reason, timestampMs });
     if (rows.length >= 2 * num) rows = latest(rows, num);
   });
-  const shown = latest(rows, num);
+  const shown = await withTopicStates(context, latest(rows, num));
   await print(context, shown, letterColumns);
   if (count > shown.length) context.io.stderr.write(`the last ${shown.length} of ${count}; more with -n\n`);
   return undefined;
 }
 
-const latest = (rows: readonly LetterRow[], num: number): LetterRow[] =>
+async function withTopicStates(
+  context: CommandContext,
+  letters: readonly Letter[],
+): Promise<readonly LetterRow[]> {
+  const origins = letters.map(({ origin }) => origin);
+  const isDeleted = await withAdmin(context.cluster, (admin) => deletedTopicCheck(admin, origins));
+  return letters.map((letter) => ({ ...letter, isTopicDeleted: isDeleted(letter) }));
+}
+
+const latest = (rows: readonly Letter[], num: number): Letter[] =>
   [...rows].sort((one, other) => one.timestampMs - other.timestampMs).slice(-num);
 
 async function listTopics(context: CommandContext): Promise<undefined> {
@@ -81,9 +94,12 @@ export async function showDeadLetter(
   context: CommandContext,
   [groupId, origin]: readonly string[],
 ): Promise<undefined> {
+  const isDeleted = await withAdmin(context.cluster, (admin) => deletedTopicCheck(admin, [origin!]));
   let found: DeadLetter | undefined;
   await readDeadLetters(context, groupId!, (letter) => {
-    if (letter.origin === origin) found = letter;
+    // A record of the current topic takes precedence.
+    if (letter.origin === origin && (found === undefined || isDeleted(found) || !isDeleted(letter)))
+      found = letter;
   });
   if (found === undefined) {
     throw new CommandFailure(`group ${groupId} has no dead letter of record ${origin}`, {
@@ -96,10 +112,11 @@ export async function showDeadLetter(
   const { topic, partition, offset, timestampMs, keyBytes: key, valueBytes: value, headers } = copy;
   writeJson({ topic, partition, offset, timestampMs, key, value, headers }, sink);
   const text = Buffer.from(sink.take()).toString();
-  const document = { ...letter, copy: JSON.parse(text) as object };
+  const document = { ...letter, isTopicDeleted: isDeleted(letter), copy: JSON.parse(text) as object };
   const fields = (): readonly string[] => [
     renderFields([
-      ['record', letter.origin],
+      ['record', recordText(document)],
+      ['topic ID', letter.topicId || '-'],
       ['deliveries', letter.deliveryCount],
       ['time', isoTime(letter.timestampMs)],
       ['reason', letter.reason],

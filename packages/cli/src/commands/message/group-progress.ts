@@ -4,7 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { nameOf, type RecordName } from '../../partition-selection.ts';
-import { deadLetterTopics, readDeadLetters } from '../dlq/dead-letters.ts';
+import { deadLetterTopics, deletedTopicCheck, readDeadLetters } from '../dlq/dead-letters.ts';
 import { memberName } from '../group/group-view.ts';
 
 interface Progress {
@@ -136,9 +136,11 @@ async function deadLetterOf(
 ): Promise<ShareGroupProgress['deadLetter']> {
   const [deadLetterTopic] = await deadLetterTopics(admin, [groupId]);
   if (deadLetterTopic === undefined) return undefined;
+  const name = `${topic}:${partition}:${offset}`;
+  const isTopicDeleted = await deletedTopicCheck(admin, [name]);
   let found: ShareGroupProgress['deadLetter'];
-  await readDeadLetters(context, groupId, ({ origin, reason, copy }) => {
-    if (origin !== `${topic}:${partition}:${offset}`) return;
+  await readDeadLetters(context, groupId, ({ origin, topicId, reason, copy }) => {
+    if (origin !== name || isTopicDeleted({ origin, topicId })) return;
     found = { record: `${nameOf(copy)}:${copy.offset}`, reason };
   });
   return found;
