@@ -120,8 +120,13 @@ export class QueueHistory implements RequestObserver {
 
   /** A record that is neither accepted nor has a dead letter. */
   get missing(): string | undefined {
+    return this.missingExcept(() => false);
+  }
+
+  /** Like `missing`, without the records whose value is exempt. */
+  missingExcept(isExempt: (value: string) => boolean): string | undefined {
     for (const { value, job } of this.#values.values()) {
-      if (job.hasDeadLetter) continue;
+      if (job.hasDeadLetter || isExempt(value)) continue;
       if (job.overtaken !== undefined)
         return `a dead letter of ${job.name}, which ${job.overtaken.by} has overtaken`;
       if (job.isAccepted || job.acceptances > 0) continue;

@@ -24,7 +24,16 @@ export interface QueueLoadOptions {
   readonly retryMs: number;
   /** Number of keys, whose jobs are processed in order. 0: no order. */
   readonly keys: number;
+  /**
+   * One in so many jobs is too large for the dead-letter topic. Its limit is raised only when all other jobs are finished, so their dead letters must
+   * not wait. Undefined, also in older saved runs: none.
+   */
+  readonly largeOneIn?: number | undefined;
 }
+
+type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
+/** Retries until the settings are changed. */
+type Alter = (resource: ConfigChange['resource'], changes: ConfigChange['changes']) => Promise<void>;
 
 const GROUP = 'workers';
 const JOBS = `${JOB_TOPIC_PREFIX}all`;
@@ -32,6 +41,8 @@ const DEAD = `${JOB_TOPIC_PREFIX}dead`;
 const AUDITOR = 'queue-auditor';
 const AFTER_ERROR_MS = 50;
 const LOCK_MS = 1_000;
+const MAX_DEAD_BYTES = 600;
+const PADDING = `/${'x'.repeat(MAX_DEAD_BYTES)}`;
 const ORIGIN = '__dlq.errors.';
 
 export class QueueLoad {
@@ -45,6 +56,7 @@ export class QueueLoad {
   readonly #workers: QueueWorker[] = [];
   #starts = 0;
   #isCalm = false;
+  #isLimited = false;
 
   constructor(world: SimWorld, network: ClientNetwork, options: QueueLoadOptions, prng: SimPrng) {
     const { keys, partitions, deliveryLimit } = options;
@@ -62,6 +74,9 @@ export class QueueLoad {
     this.#topics = new TopicChanges(world, network, [JOBS, DEAD], partitions, prng.fork('topics'));
     const writer = prng.fork('writer');
     this.#writer = new TopicWriter(world, network, this.#history, JOBS, writer, keys > 0 ? keyOf : undefined);
+    const { largeOneIn } = options;
+    if (largeOneIn !== undefined)
+      this.#writer.padding = (number) => (number % largeOneIn === 0 ? PADDING : '');
   }
 
   /** The names of the client processes. */
@@ -86,6 +101,8 @@ export class QueueLoad {
   get missing(): string | undefined {
     if (!this.#topics.isSettled) return `the topics of the share group (${this.#topics.underWay})`;
     if (!this.#writer.isDone) return `an acknowledgement for ${JOBS} (${this.#writer.lastFailure})`;
+    const blocked = this.#isLimited ? this.#missingSmall() : undefined;
+    if (blocked !== undefined) return `${blocked}, while the dead-letter topic rejects larger jobs`;
     return this.#history.missing ?? this.#unfinished();
   }
 
@@ -96,7 +113,14 @@ export class QueueLoad {
 
   async #begin(): Promise<void> {
     await this.#topics.createAll();
-    await this.#configure();
+    const process = new ClientProcess(this.#world, this.#network, 'queue-admin', this.#prng.fork('admin'));
+    const admin = new Admin({
+      ...process.options,
+      config: { 'request.timeout.ms': 1_000, 'default.api.timeout.ms': 2_000 },
+    });
+    const alter: Alter = (resource, changes) => this.#alter(process, admin, { resource, changes });
+    await this.#configure(alter);
+    if (this.#options.largeOneIn !== undefined) void this.#limitDeadLetters(process, alter);
     void this.#audit();
     for (let at = 0; at < this.#options.workers; at++) this.#startWorker();
     if (!this.#isCalm) this.#writer.start(this.#options.pauseMs);
@@ -104,13 +128,8 @@ export class QueueLoad {
   }
 
   /** Before the group exists, because its first subscription decides where it starts. */
-  async #configure(): Promise<void> {
+  #configure(alter: Alter): Promise<void> {
     const { deliveryLimit, retryMs, keys } = this.#options;
-    const process = new ClientProcess(this.#world, this.#network, 'queue-admin', this.#prng.fork('admin'));
-    const admin = new Admin({
-      ...process.options,
-      config: { 'request.timeout.ms': 1_000, 'default.api.timeout.ms': 2_000 },
-    });
     const changes = {
       'share.auto.offset.reset': 'earliest',
       'share.record.lock.duration.ms': `${LOCK_MS}`,
@@ -119,9 +138,26 @@ export class QueueLoad {
       'share.order': keys > 0 ? 'key' : 'none',
       'errors.deadletterqueue.topic.name': DEAD,
     };
+    return alter({ type: 'group', name: GROUP }, changes);
+  }
+
+  async #limitDeadLetters(process: ClientProcess, alter: Alter): Promise<void> {
+    const topic = { type: 'topic', name: DEAD } as const;
+    this.#isLimited = true;
+    await alter(topic, { 'max.message.bytes': `${MAX_DEAD_BYTES}` });
+    while (!this.#writer.isDone || this.#missingSmall() !== undefined) await process.pause(200);
+    await alter(topic, { 'max.message.bytes': '1000000' });
+    this.#isLimited = false;
+  }
+
+  #missingSmall(): string | undefined {
+    return this.#history.missingExcept((value) => value.endsWith(PADDING));
+  }
+
+  async #alter(process: ClientProcess, admin: Admin, change: ConfigChange): Promise<void> {
     for (;;) {
       try {
-        const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name: GROUP }, changes }]);
+        const [altered] = await admin.alterConfigs([change]);
         if (altered?.error === undefined) return;
         this.#world.clock.trace.note('queue settings', altered.error.message);
       } catch (error) {

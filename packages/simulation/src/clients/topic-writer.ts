@@ -23,6 +23,8 @@ export class TopicWriter {
   #isFinishing = false;
   #hasFinished = false;
   lastFailure = '';
+  /** Returns text to append to the value with this number. */
+  padding: (number: number) => string = () => '';
 
   constructor(
     world: SimWorld,
@@ -67,7 +69,7 @@ export class TopicWriter {
 
   /** Returns the error if the record was not acknowledged, or undefined. */
   async write(partition?: number): Promise<string | undefined> {
-    const value = `${this.topic}/${++this.#written}`;
+    const value = `${this.topic}/${++this.#written}${this.padding(this.#written)}`;
     this.#underWay++;
     try {
       const key = this.#keyOf(value);

@@ -52,6 +52,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'if (this.settings.hasDeadLetters && cause !== "rejected") {',
     expected: ['liveness'],
   },
+  {
+    name: 'dead letters wait behind one that their topic rejects',
+    file: 'runtime/dist/queue/pending-dead-letters.js',
+    find: "outcome.scope === 'batch'",
+    replace: 'false',
+    expected: ['liveness'],
+  },
+  {
+    name: 'a dead letter that its topic rejects is dropped',
+    file: 'runtime/dist/queue/pending-dead-letters.js',
+    find: 'this.#setAside(letter, lastOffset, outcome.error);',
+    replace: 'records.dropDeadLetters(lastOffset, lastOffset);',
+    expected: ['liveness'],
+  },
 ];
 
 export const queueMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'queue' }));

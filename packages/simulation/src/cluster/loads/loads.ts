@@ -140,6 +140,7 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     deliveryLimit: 3 + prng.below(3),
     retryMs: [0, 0, 100][prng.below(3)]!,
     keys: [0, 0, 3][prng.below(3)]!,
+    largeOneIn: prng.chance(2) ? 3 : undefined,
   };
 }
 
