@@ -20,7 +20,7 @@ import {
   type CallDefinition,
   type ShareStreamResponseOutput,
 } from '@tidemark/rpc';
-import { batchOf } from './harness.ts';
+import { batchOf, eventually } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const definitions = {
@@ -474,14 +474,6 @@ async function outcome(caller: TestCaller, { method, request }: Case): Promise<s
 }
 
 /** Polls until the condition holds, for at most 10 s. */
-async function eventually(isSo: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error('condition not met within 10 s');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 describe('RPC authorization', () => {
   it('is tested for every RPC', () => {
     const told = [...Object.keys(cases), ...Object.keys(elsewhere)];

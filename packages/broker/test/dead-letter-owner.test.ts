@@ -1,0 +1,93 @@
+// The authorizer and the quotas of a broker apply to its dead letters. `packages/runtime/test/dead-letters.test.ts` tests the rest.
+
+import { expect } from 'chai';
+import { adminService, groupService, logService, securityService } from '@tidemark/rpc';
+import { batchOf, eventually } from './harness.ts';
+import { SecuredBroker, type Binding } from './security-harness.ts';
+
+const SETTINGS = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' };
+const jobs = { topic: 'jobs', partition: 0 };
+const groupId = 'workers';
+const member = { groupId, memberId: 'worker' };
+
+const acl = (
+  operation: Binding['operation'],
+  resourceType: Binding['resourceType'],
+  resourceName: string,
+): Binding => ({
+  principal: 'User:ann',
+  operation,
+  resourceType,
+  resourceName,
+});
+
+describe('the owner of a dead-letter topic', function () {
+  this.timeout(60_000);
+  let secured: SecuredBroker;
+  before(async () => {
+    secured = await SecuredBroker.start(SETTINGS);
+    for (const topic of ['jobs', 'dead']) await secured.broker.createTopic(topic);
+    await secured.admin.call(groupService.FindCoordinator, { groupIds: [groupId] });
+  });
+  after(() => secured.stop());
+
+  let memberEpoch = 0;
+  async function reject(): Promise<void> {
+    const { admin } = secured;
+    await eventually(async () => {
+      const subscribedTopics = memberEpoch === 0 ? { names: ['jobs'] } : null;
+      const joined = await admin.call(groupService.ShareGroupHeartbeat, {
+        ...member,
+        memberEpoch,
+        subscribedTopics,
+      });
+      if (joined.error === null) ({ memberEpoch } = joined);
+      const { results } = await admin.call(logService.ShareFetch, { ...member, partitions: [jobs] });
+      return results[0]?.acquired.length === 1;
+    });
+    const acknowledgements = [
+      { firstOffset: 0, lastOffset: 0, types: ['SHARE_ACKNOWLEDGE_TYPE_REJECT' as const] },
+    ];
+    await admin.call(logService.ShareAcknowledge, { ...member, partitions: [{ ...jobs, acknowledgements }] });
+  }
+
+  /** Waits until the dead letter is written or paused. */
+  async function outcome(): Promise<string | undefined> {
+    let found: string | undefined;
+    await eventually(async () => {
+      const request = { groupId, partitions: [{ ...jobs, offset: 0 }] };
+      const [result] = (await secured.admin.call(logService.ShareDescribeRecords, request)).results;
+      found = result!.state === 'SHARE_RECORD_STATE_PASSED' ? 'written' : result!.deadLetterError?.message;
+      return found !== undefined;
+    });
+    return found;
+  }
+
+  it('must be allowed to read the source, and shares one quota between resends and dead letters', async () => {
+    const ann = await secured.as('ann');
+    await secured.allow(acl('all', 'group', groupId), acl('write', 'topic', 'dead'));
+    const changes = [
+      { name: 'errors.deadletterqueue.topic.name', value: 'dead' },
+      { name: 'share.auto.offset.reset', value: 'earliest' },
+    ];
+    const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: groupId } as const;
+    await ann.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
+    const batches = batchOf(['x'.repeat(10_000)]);
+    await secured.admin.call(logService.Produce, { partitions: [{ ...jobs, batches }] });
+    await reject();
+    expect(await outcome()).to.equal('User:ann may not read topic jobs');
+    await secured.allow(acl('read', 'topic', 'jobs'));
+    await eventually(async () => (await outcome()) === 'written');
+
+    await secured.admin.call(securityService.AlterClientQuotas, {
+      alterations: [{ entity: { user: 'ann' }, changes: [{ name: 'producer_byte_rate', value: 1 }] }],
+    });
+    const resent = await ann.call(logService.ShareRedeliver, {
+      groupId,
+      partitions: [{ ...jobs, offsets: [0] }],
+    });
+    expect(resent.results[0]!.error).to.equal(null);
+    await reject();
+    expect(await outcome()).to.include('producer_byte_rate');
+  });
+});
