@@ -20,6 +20,8 @@ export const formatLevels = {
   purgeCheck: 2,
   /** The metadata records that remember the names of deleted topics. */
   deletedTopics: 2,
+  /** The request with which followers get the retention floors of their leader. */
+  retentionFloors: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
   replicaRepair: 2,
   /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */

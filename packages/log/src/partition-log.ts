@@ -390,6 +390,12 @@ export class PartitionLog {
     });
   }
 
+  /** Whether the log has this batch of an idempotent producer already. */
+  isDuplicate(batch: AppendBatch): boolean {
+    const checked = this.#state.producers.check(batch);
+    return checked.ok ? checked.duplicateOf !== undefined : checked.error === 'DUPLICATE_SEQUENCE_NUMBER';
+  }
+
   /** Whether `append` would begin a transaction with this batch. False for repeated and invalid batches. */
   beginsTransaction(batch: AppendBatch): boolean {
     return this.#state.producers.begins(batch);

@@ -11,6 +11,7 @@ export * from './producer-ids.ts';
 export * from './replica-manager.ts';
 export * from './replica-observer.ts';
 export * from './requests.ts';
+export * from './retention-floors.ts';
 export * from './topic-settings.ts';
 export * from './transactions.ts';
 export {

@@ -48,6 +48,7 @@ export const requestKinds = {
   diskHang: 37,
   verifyReplica: 38,
   updateVoter: 40,
+  retentionFloors: 50,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

@@ -21,6 +21,10 @@ import type {
   ListOffsetsPartition,
   PartitionAddress,
 } from './requests.ts';
+import type { RetentionFloors } from './retention-floors.ts';
+
+/** How long DeleteRecords waits for the retention floor, in ms. Short, so that the client gets the reason before its own timeout. */
+const FLOOR_WAIT_MS = 500;
 
 const named = ({ topic, topicId, index }: Partition): PartitionAddress => ({
   topic,
@@ -98,12 +102,16 @@ export function endOfEpoch(partition: Partition | Failure, request: EpochEndPart
 
 /**
  * Resolves when the records are deleted on every in-sync replica, with at least min.insync.replicas of them. Kafka instead waits for all
- * live replicas, in sync or not, without a minimum.
+ * live replicas, in sync or not, without a minimum. Deletes nothing and returns OFFSET_NOT_AVAILABLE while the retention floor is lower.
  */
 export async function deleteRecords(
   partition: Partition | Failure,
   request: DeleteRecordsPartition,
-  { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
+  {
+    clock,
+    timeoutMs,
+    floors,
+  }: { readonly clock: Clock; readonly timeoutMs: number; readonly floors: RetentionFloors },
 ): Promise<DeleteRecordsOutcome> {
   if (isFailure(partition)) return { ...request.address, logStartOffset: -1, failure: partition };
   const refused = partition.checkLeader(undefined) ?? partition.isolation;
@@ -127,6 +135,15 @@ export async function deleteRecords(
   if (before > highWatermark) {
     const message = `records below ${before} cannot be deleted: the high watermark is ${highWatermark}`;
     return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
+  }
+  if (floors.removableEnd(partition) < before) {
+    const floor = await floors.released(partition, before, Math.min(timeoutMs, FLOOR_WAIT_MS));
+    const moved = partition.leading === leading ? undefined : failure('NOT_LEADER_OR_FOLLOWER');
+    if (moved !== undefined) return { ...named(partition), logStartOffset: -1, failure: moved };
+    if (floor !== undefined) {
+      const message = `records below ${before} cannot be deleted yet: from offset ${floor.offset} on, ${log.name} has ${floor.holder}. Try again, or delete the records below ${floor.offset}`;
+      return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_NOT_AVAILABLE', message) };
+    }
   }
   const start = log.logStartOffset;
   // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.

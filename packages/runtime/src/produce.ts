@@ -1,6 +1,7 @@
 // The leader's write path: validate, append, wait for the acknowledgement that `acks` requires. All appends of a request happen
 // synchronously inside the call, so requests are appended in call order. Only the waiting is asynchronous. The exception are the first
-// batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`).
+// batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`), and some scheduled records
+// (see `schedule/schedule-admission.ts`).
 
 import {
   type Clock,
@@ -14,7 +15,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX } from '@tidemark/record';
+import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX, type ValidatedBatch } from '@tidemark/record';
 import type { FirstSequences } from './first-sequences.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
 import { endOf, type Appended, type Partition } from './partition.ts';
@@ -57,8 +58,21 @@ type Attempted = Attempt | ProduceOutcome;
 
 const NOTHING = Promise.resolve();
 
-/** Called right after scheduled records were appended. Not for a repeated batch. The write may still fail. */
-export type ScheduledListener = (partition: Partition, range: AppendedRange) => void;
+/** Takes over the scheduled records of produce requests. */
+export interface ProducedSchedules {
+  /**
+   * Called for every request, with its first batch and the number of its scheduled records. Returns undefined if it can be appended now. After
+   * a promise, call again without `mayWait`. Requests of a producer resume in the order of their arrival.
+   */
+  admit(
+    partition: Partition,
+    first: ValidatedBatch,
+    count: number,
+    mayWait: boolean,
+  ): Failure | Promise<void> | undefined;
+  /** Called right after scheduled records were appended. Not for a repeated batch. The write may still fail. */
+  appended(partition: Partition, range: AppendedRange, count: number): void;
+}
 
 export class ProducePath {
   readonly #find: (address: PartitionAddress) => Partition | Failure;
@@ -70,7 +84,7 @@ export class ProducePath {
   readonly #observer: ReplicaObserver | undefined;
   readonly #firstSequences: FirstSequences;
   /** Without it, scheduled records are ordinary ones. */
-  onScheduled: ScheduledListener | undefined;
+  schedules: ProducedSchedules | undefined;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
@@ -127,7 +141,7 @@ export class ProducePath {
       acceptNegativeTimestamps: this.#image().allows('negativeTimestamps'),
       earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
-      markedHeader: this.onScheduled === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
+      markedHeader: this.schedules === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
     });
   }
 
@@ -143,11 +157,12 @@ export class ProducePath {
     return { outcomes: this.#settle(request, attempts), released };
   }
 
-  /** Returns a promise if the partition must join a transaction first. */
+  /** Returns a promise if the partition must join a transaction or count its scheduled records first. */
   #attempt(
     request: ProducePartition,
     production: ProduceRequest,
     nowMs: number,
+    mayWait = true,
   ): Attempted | Promise<Attempted> {
     const partition = this.#find(request.address);
     if (isFailure(partition)) {
@@ -166,10 +181,20 @@ export class ProducePath {
     const valid = this.validate(partition.settings, request.bytes, nowMs);
     if (!valid.ok) return reject(valid);
     const { bytes } = request;
-    const produced = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
+    const produced: ProducedBatches | Failure = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
       ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs)
       : { ...valid, bytes };
     if (!produced.ok) return reject(produced);
+    const admitted = this.schedules?.admit(
+      partition,
+      valid.batches[0]!,
+      produced.scheduledCount ?? 0,
+      mayWait,
+    );
+    if (admitted instanceof Promise) {
+      return admitted.then(() => this.#attempt(request, production, this.#clock.wallMs(), false));
+    }
+    if (admitted !== undefined) return reject(admitted);
     const append = (): Attempted => {
       const attempt =
         this.#firstSequences.check(request.address, partition, valid.batches) ??
@@ -193,17 +218,15 @@ export class ProducePath {
 
   #append(
     partition: Partition,
-    { bytes, batches, shift }: ProducedBatches,
+    { bytes, batches, shift, scheduledCount = 0 }: ProducedBatches,
     { acks, trace, traffic }: ProduceRequest,
   ): Attempt | Failure {
     const startedMs = this.#clock.monotonicMs();
     const appended = partition.append(bytes, batches);
     if (!appended.ok) return appended;
-    if (shift !== undefined && !appended.duplicate) {
-      this.onScheduled?.(partition, {
-        baseOffset: appended.baseOffset,
-        endOffset: endOf(appended.lastOffset),
-      });
+    if (scheduledCount > 0 && !appended.duplicate) {
+      const range = { baseOffset: appended.baseOffset, endOffset: endOf(appended.lastOffset) };
+      this.schedules?.appended(partition, range, scheduledCount);
     }
     const attempt = { partition, appended, shift, acknowledged: acknowledgement(partition, appended, acks) };
     if (!appended.duplicate) {

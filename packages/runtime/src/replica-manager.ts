@@ -36,7 +36,7 @@ import type { Partition, LeadershipListener } from './partition.ts';
 import { METADATA_TOPIC } from './metadata-batch.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { PeriodicTask } from './periodic-task.ts';
-import { committedWithin, ProducePath, type Production, type ScheduledListener } from './produce.ts';
+import { committedWithin, ProducePath, type ProducedSchedules, type Production } from './produce.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { PeerRequests } from './peer-requests.ts';
 import type { PeerChannel } from './peer-router.ts';
@@ -52,6 +52,7 @@ import type {
   ProduceRequest,
   ReplicaDescription,
 } from './requests.ts';
+import { RetentionFloors } from './retention-floors.ts';
 import type { ReplicaObserver } from './replica-observer.ts';
 import { IsrProposals } from './replica/isr-proposals.ts';
 import type { ReplicaContext } from './replica/replica-context.ts';
@@ -171,6 +172,8 @@ export class ReplicaManager implements TransactionPartitions {
   readonly requestBudget: ByteBudget;
   /** Reserved by fetches. The code that sends the response gives the bytes back. */
   readonly responseBudget: ByteBudget;
+  /** What retention, compaction and DeleteRecords must keep. */
+  readonly floors: RetentionFloors;
 
   constructor(options: ReplicaManagerOptions) {
     const { self, brokerEpoch, clock, limits, replication, onError } = options;
@@ -238,6 +241,7 @@ export class ReplicaManager implements TransactionPartitions {
       open: () => this.#hosted.all(),
     });
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
+    this.floors = new RetentionFloors({ clock, find, image: () => this.image });
     this.requestBudget = new ByteBudget(
       limits.maxRequestBytes,
       limits.maxQueuedForMemory,
@@ -332,8 +336,8 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /** From now on, records with a schedule are hidden. */
-  onScheduled(listener: ScheduledListener): void {
-    this.#produce.onScheduled = listener;
+  useSchedules(schedules: ProducedSchedules): void {
+    this.#produce.schedules = schedules;
   }
 
   appendMarker(
@@ -399,7 +403,7 @@ export class ReplicaManager implements TransactionPartitions {
     requests: readonly DeleteRecordsPartition[],
     timeoutMs: number,
   ): Promise<readonly DeleteRecordsOutcome[]> {
-    const limit = { clock: this.#options.clock, timeoutMs };
+    const limit = { clock: this.#options.clock, timeoutMs, floors: this.floors };
     return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
   }
 
@@ -516,12 +520,21 @@ export class ReplicaManager implements TransactionPartitions {
     this.#quotas.follower.setRate(followerBytesPerSecond, nowMs);
   }
 
+  /** Does not wait, so that an unavailable leader delays no other partition. The next run uses the result. */
+  #refreshFloors(): void {
+    const { onError } = this.#options;
+    this.floors
+      .refresh(this.#hosted.all())
+      .catch((cause: unknown) => onError(cause, 'requesting retention floors'));
+  }
+
   async #retain(): Promise<void> {
+    this.#refreshFloors();
     const nowMs = this.#options.clock.wallMs();
     for (const partition of [...this.#hosted.all()]) {
       const start = partition.log.logStartOffset;
       try {
-        await partition.log.runRetention(nowMs, partition.highWatermark);
+        await partition.log.runRetention(nowMs, this.floors.removableEnd(partition));
       } catch (cause) {
         // Only this log failed. Retention must continue for the others, or the disk fills up.
         this.#options.onError(cause, `retention of ${partition.log.name}`);
@@ -533,10 +546,11 @@ export class ReplicaManager implements TransactionPartitions {
   /** Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run. */
   async #clean(): Promise<void> {
     const { clock, folder } = this.#options;
-    const highWatermarks = (): Map<string, Offset> =>
-      new Map([...this.#hosted.all()].map(({ log, highWatermark }) => [log.name, highWatermark]));
+    this.#refreshFloors();
+    const removableEnds = (): Map<string, Offset> =>
+      new Map([...this.#hosted.all()].map((each) => [each.log.name, this.floors.removableEnd(each)]));
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
-      const known = highWatermarks();
+      const known = removableEnds();
       // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and are not cleaned.
       const report = await folder.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;

@@ -21,7 +21,6 @@ class ScheduleNode extends ReplicaNode {
       ...{ self: SELF, clock: this.clock, codecs, limits: defaultCoordinatorLimits },
       commitTimeout: { ms: 5_000, setting: 'offsets.commit.timeout.ms' },
       settings: {
-        maxWaitingRecords: 1_000,
         aheadMs: 0,
         maxDeliveryBytes: 262_144,
         maxDeliveryRecords: 1_000,

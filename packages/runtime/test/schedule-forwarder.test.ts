@@ -30,13 +30,18 @@ describe('sending scheduled records to __schedules', () => {
     forwarder = new ScheduleForwarder({
       clock: node.clock,
       codecs,
-      schedules: { ask: ((call: unknown, request: Request) => ask(call, request)) as Schedules['ask'] },
+      maxWaitingRecords: 1_000,
+      schedules: {
+        ask: ((call: unknown, request: Request) => ask(call, request)) as Schedules['ask'],
+        ensureTopic: () => Promise.resolve(undefined),
+      },
       onError: (cause) => errors.push((cause as Error).message),
       onFatal: (cause) => {
         throw cause;
       },
     });
-    node.replicas.onScheduled((partition, range) => forwarder.appended(partition, range));
+    // Without admission and retention floor.
+    node.replicas.useSchedules({ admit: () => undefined, appended: (...all) => forwarder.appended(...all) });
     await node.createTopic('t');
   });
   afterEach(async () => {
@@ -97,6 +102,7 @@ describe('sending scheduled records to __schedules', () => {
   it('reports records that were deleted before', async () => {
     const answer: CallAnswer<'accept'> = {
       accepted: { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset },
+      waitingCount: 0,
     };
     let resume = (_answer: CallAnswer<'accept'>): void => undefined;
     const waiting = new Promise<CallAnswer<'accept'>>((resolve) => {

@@ -45,6 +45,8 @@ export interface HiddenBatches {
   readonly batches: readonly Uint8Array[];
   /** Number of offsets before those of the producer's records. */
   readonly shift: number;
+  /** Number of hidden records. */
+  readonly count: number;
 }
 
 /** A record with its schedule as the producer has set it. */
@@ -109,12 +111,14 @@ export function hideScheduled(
   /** Scheduled records of batches with others. */
   const apart: HiddenRecord[] = [];
   let first = 0;
+  let count = 0;
   let endsWithGap = false;
   let compression: CompressionType = 'none';
   for (const { bytes, mayHide } of requested) {
     const header = readBatchHeader(bytes);
     const hidden = mayHide ? scheduledIn(bytes, nowMs, codecs) : new Map<number, HiddenRecord>();
     if (isFailure(hidden)) return hidden;
+    count += hidden.size;
     endsWithGap = hidden.size > 0 && hidden.size < header.recordCount && hidden.has(header.lastOffsetDelta);
     if (hidden.size === 0) batches.push(bytes);
     else if (hidden.size === header.recordCount) {
@@ -135,10 +139,10 @@ export function hideScheduled(
   }
   // Some clients, such as kafkajs 2.2.4, ask for the offset after the last record again and again. A control record lets them continue.
   if (endsWithGap) batches.push(endOfGap(nowMs));
-  if (apart.length === 0) return { ok: true, batches, shift: 0 };
+  if (apart.length === 0) return { ok: true, batches, shift: 0, count };
   const { length: shift } = apart;
   const records = apart.map((record, at) => ({ ...record, distance: record.distance + shift - at }));
-  return { ok: true, batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches], shift };
+  return { ok: true, batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches], shift, count };
 }
 
 /**

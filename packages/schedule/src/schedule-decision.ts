@@ -1,7 +1,7 @@
 // Decides on requests: which records to write, and the response. If nothing changes but the state is not committed yet, the progress of the
 // destination is written again, so that the response waits for it.
 
-import { failure, type Offset } from '@tidemark/core';
+import type { Offset } from '@tidemark/core';
 import { cancelRecurring, endOccurrence, removal, repeat } from './recurring-decision.ts';
 import {
   deliveringCount,
@@ -23,8 +23,6 @@ import type {
 import type { ScheduleState } from './schedule-state.ts';
 
 export interface ScheduleSettings {
-  /** Number of waiting records per destination from which on no others are accepted. Each takes 32 to 64 bytes of memory. */
-  readonly maxWaitingRecords: number;
   /**
    * A delivery begins this long before its last record is due, because it takes time to store it, and fewer deliveries cost less. The caller waits for
    * the rest of the time. In ms.
@@ -94,7 +92,7 @@ function decideFor(
 ): ScheduleDecision {
   switch (request.type) {
     case 'accept':
-      return accept(state, request, settings);
+      return accept(state, request);
     case 'cancel':
       return cancel(state, request.offset);
     case 'reschedule':
@@ -127,10 +125,10 @@ function decideFor(
   }
 }
 
+/** Has no limit, because the records are acknowledged already. The leader of their partition has enforced it. */
 function accept(
   { destination, waiting, progress }: DestinationState,
   request: ScheduleRequestOf<'accept'>,
-  { maxWaitingRecords }: ScheduleSettings,
 ): ScheduleDecision<'accept'> {
   const records: ScheduleRecord[] = [];
   let accepted: SourcePosition = progress.accepted;
@@ -139,12 +137,7 @@ function accept(
     accepted = source;
     records.push({ type: 'waiting', destination, offset, source, dueMs, payload });
   }
-  // The last request may exceed the limit. Otherwise, one with more records than the limit would never be accepted.
-  if (records.length === 0 || waiting.size < maxWaitingRecords) {
-    return { records, response: { ok: true, accepted } };
-  }
-  const message = `${waiting.size} scheduled records are waiting for this partition, and schedules.max.records.per.partition is ${maxWaitingRecords}: others are accepted when some are delivered or cancelled`;
-  return { records: [], response: failure('THROTTLING_QUOTA_EXCEEDED', message) };
+  return { records, response: { ok: true, accepted, waitingCount: waiting.size + records.length } };
 }
 
 function cancel(state: DestinationState, offset: Offset): ScheduleDecision<'cancel'> {

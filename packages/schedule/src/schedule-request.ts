@@ -23,7 +23,7 @@ export interface DeliveryId {
 interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
-  /** In the order of their positions. Without records, it returns the last accepted position. */
+  /** In the order of their positions. Returns the last accepted position and the number of waiting records, also without records. */
   readonly accept: { readonly destination: Destination; readonly records: readonly ScheduledRecord[] };
   readonly cancel: { readonly destination: Destination; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
@@ -55,7 +55,7 @@ interface Requests {
 
 interface Responses {
   readonly useProducer: { readonly ok: true };
-  readonly accept: { readonly ok: true; readonly accepted: SourcePosition };
+  readonly accept: { readonly ok: true; readonly accepted: SourcePosition; readonly waitingCount: number };
   readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND' };
   readonly reschedule: {
     readonly ok: true;

@@ -65,17 +65,14 @@ describe('scheduled records', () => {
     expect(schedules.delivered).to.deep.equal(['r4', 'new r4', 'new r5']);
   });
 
-  it('are refused above the limit', () => {
-    const schedules = new Schedules(undefined, { ...LIMITS, maxWaitingRecords: 2 });
-    expect(schedules.accept(record(1, 10), record(2, 10))).to.equal('ok');
-    expect(schedules.accept(record(3, 10))).to.equal('THROTTLING_QUOTA_EXCEEDED');
+  it('are counted while they wait', () => {
+    const schedules = new Schedules();
+    const accept = (...records: ReturnType<typeof record>[]): unknown =>
+      schedules.ask({ type: 'accept', destination: orders, records });
+    expect(accept(record(1, 10), record(2, 20), record(3, 20))).to.include({ waitingCount: 3 });
+    schedules.cancel(3);
     schedules.pass(10);
-    expect(schedules.accept(record(3, 10))).to.equal('ok');
-  });
-
-  it('are accepted even if a single request has more records than the limit', () => {
-    const schedules = new Schedules(undefined, { ...LIMITS, maxWaitingRecords: 2 });
-    expect(schedules.accept(record(1, 10), record(2, 10), record(3, 10))).to.equal('ok');
+    expect(accept()).to.include({ waitingCount: 1 });
   });
 
   describe('can be cancelled', () => {

@@ -36,7 +36,6 @@ export const orders: Destination = {
 };
 export const START_MS = 1_700_000_000_000;
 export const LIMITS: ScheduleSettings = {
-  maxWaitingRecords: 10_000,
   aheadMs: 0,
   maxDeliveryBytes: 1_000,
   maxDeliveryRecords: 5,

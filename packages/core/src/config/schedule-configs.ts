@@ -16,7 +16,7 @@ export const scheduleSpecs = {
     max: 32767,
     derivedDefault:
       '3, or 1 in a single-node cluster, or offsets.topic.replication.factor if the listeners have Kafka’s names',
-    doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are not delivered until the cluster has this many brokers.',
+    doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are rejected until the cluster has this many brokers.',
   }),
   'schedules.topic.min.isr': int(2, {
     own: true,
@@ -33,6 +33,6 @@ export const scheduleSpecs = {
   'schedules.max.records.per.partition': int(10_000_000, {
     own: true,
     min: 1,
-    doc: 'How many scheduled records can wait for a partition. Each takes 32 to 64 bytes of memory on the broker that coordinates them. Above the limit, further records wait in the log of their topic until others are delivered.',
+    doc: 'How many scheduled records can wait for a partition. Each takes 32 to 64 bytes of memory on the broker that coordinates them. Produce requests that would exceed the limit are rejected with POLICY_VIOLATION.',
   }),
 };

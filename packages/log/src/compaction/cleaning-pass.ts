@@ -250,7 +250,7 @@ export class CleaningPass {
     return isUnneeded ? this.#cleanExpiring(batch, header) : batch;
   }
 
-  /** Keeps a control batch for `delete.retention.ms`. Scheduled records are in `__schedules` long before that. */
+  /** Keeps a control batch for `delete.retention.ms`. The owner of the log lets scheduled records be cleaned only when `__schedules` has them. */
   #cleanExpiring(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);

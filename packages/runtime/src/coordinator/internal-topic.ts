@@ -28,6 +28,8 @@ export class InternalTopic {
   readonly #metadata: Metadata;
   readonly #settings: InternalTopicSettings;
   #creating: Promise<Failure | undefined> | undefined;
+  /** Whether the controller has rejected the last attempt, so that a retry does not help until the cluster changes. */
+  isRejected = false;
 
   constructor(metadata: Metadata, settings: InternalTopicSettings) {
     this.#metadata = metadata;
@@ -60,7 +62,9 @@ export class InternalTopic {
     };
     const answer = await this.#metadata.submit(command, timeoutMs);
     const refused = isFailure(answer) ? answer : answer.topics[0];
+    this.isRejected = false;
     if (isFailure(refused) && refused.error !== 'TOPIC_ALREADY_EXISTS') {
+      this.isRejected = !isFailure(answer);
       const needs =
         refused.error === 'INVALID_REPLICATION_FACTOR'
           ? `: it needs ${replicationFactor} brokers (${replicationFactorSetting}); start more brokers or lower the setting`

@@ -292,11 +292,23 @@ export function scheduleParts(
   const topic = new InternalTopic(metadata, schedulesTopicSettings(config));
   const schedules = new Schedules({
     ...{ ...shared, coordinator: scheduleCoordinator },
-    ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
+    ensureTopic: async (timeoutMs) => {
+      const created = await topic.ensure(timeoutMs);
+      return 'error' in created && topic.isRejected ? { ...created, error: 'POLICY_VIOLATION' } : created;
+    },
   });
-  const scheduleForwarder = new ScheduleForwarder({ clock, codecs, schedules, onError, onFatal });
+  const maxWaitingRecords = config.get('schedules.max.records.per.partition');
+  const scheduleForwarder = new ScheduleForwarder({
+    clock,
+    codecs,
+    maxWaitingRecords,
+    schedules,
+    onError,
+    onFatal,
+  });
   replicas.followLeaderships(scheduleForwarder);
-  replicas.onScheduled((partition, range) => scheduleForwarder.appended(partition, range));
+  replicas.useSchedules(scheduleForwarder);
+  replicas.floors.add(scheduleForwarder);
   return { schedules, scheduleCoordinator, scheduleForwarder };
 }
 

@@ -189,7 +189,6 @@ function scheduleSettings(config: BrokerConfig, limits: CoordinatorLimits): Node
   const commitTimeout = 'offsets.commit.timeout.ms';
   return {
     settings: {
-      maxWaitingRecords: config.get('schedules.max.records.per.partition'),
       aheadMs: 20,
       maxDeliveryBytes: MIB / 4,
       maxDeliveryRecords: 1_000,

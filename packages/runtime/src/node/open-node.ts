@@ -131,6 +131,12 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const epoch = await registered(lifecycle);
   const replicas = replicaManager(ports, settings, { self, metadata, folder, lifecycle, epoch });
   parts.replicas = replicas;
+  replicas.floors.connect({
+    self,
+    clock: ports.clock,
+    requests: metadata.peerRequests,
+    image: () => metadata.image,
+  });
   // Created before the partitions are opened, so that the coordinator sees every leadership change.
   const groups = groupCoordinator(ports, settings, { self, metadata, replicas });
   parts.groups = groups;

@@ -17,6 +17,7 @@ import type { Partition } from '../partition.ts';
 import { Pauses, retried } from '../pauses.ts';
 import type { FetchOutcome } from '../requests.ts';
 import { AppendTimes, type AppendedRange } from './append-times.ts';
+import { ScheduleAdmission } from './schedule-admission.ts';
 import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
 import type { CallAnswer, SentRecord } from './schedule-messages.ts';
 
@@ -40,12 +41,15 @@ interface Marker {
 }
 
 export class ForwardedPartition implements PartitionWatcher {
+  readonly admission: ScheduleAdmission;
   readonly #partition: Partition;
   readonly #options: ScheduleForwarderOptions;
   readonly #destination: Destination;
   readonly #pauses: Pauses;
   /** Everything below is accepted. Undefined before the first answer. */
   #from: Offset | undefined;
+  /** The offset of the next record, while its transaction is open. -1 otherwise. */
+  #undecided = -1;
   /** The end of the last transaction with scheduled records. */
   #marker: Marker | undefined;
   #onProgress: () => void = () => undefined;
@@ -59,6 +63,12 @@ export class ForwardedPartition implements PartitionWatcher {
     this.#options = options;
     this.#destination = { topicId: partition.topicId, partition: partition.index };
     this.#pauses = new Pauses(options.clock);
+    this.admission = new ScheduleAdmission(partition, options);
+  }
+
+  /** `__schedules` has all records below this offset, except those that do not count. */
+  get acceptedEnd(): number {
+    return this.#from ?? 0;
   }
 
   /** Called after each append of scheduled records, and when this broker becomes the leader of a log with some. See `AppendTimes.add`. */
@@ -76,8 +86,10 @@ export class ForwardedPartition implements PartitionWatcher {
   async accepted(endOffset: number, timeoutMs: number): Promise<boolean> {
     const endMs = this.#options.clock.monotonicMs() + timeoutMs;
     const isAccepted = (): boolean => {
-      const next = this.#from === undefined ? 0 : this.#partition.log.scheduledFrom(this.#from);
-      return next === undefined || next >= endOffset;
+      const { log, lastStableOffset } = this.#partition;
+      const next = log.scheduledFrom(Math.max(this.acceptedEnd, log.logStartOffset) as Offset);
+      // The control record of an open transaction can be below the last stable offset.
+      return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
     while (!isAccepted()) {
       if (this.#pauses.isClosed || this.#options.clock.monotonicMs() >= endMs) return false;
@@ -113,7 +125,10 @@ export class ForwardedPartition implements PartitionWatcher {
         this.#from ??= await this.#accepted();
         this.#appends.forgetBelow(this.#from ?? (0 as Offset));
         const next = this.#from === undefined ? undefined : partition.log.scheduledFrom(this.#from);
-        if (next === undefined) return;
+        if (next === undefined) {
+          this.admission.caughtUp();
+          return;
+        }
         if (next < partition.log.logStartOffset) this.#lost(next);
         else if (next < partition.highWatermark) await this.#forward(next);
         else await this.#progress();
@@ -173,6 +188,7 @@ export class ForwardedPartition implements PartitionWatcher {
           records = [];
           bytes = 0;
         }
+        if (records.length === 0) this.#from = hidden.source.offset;
         const record = await this.#committed(hidden);
         if (this.#pauses.isClosed) return;
         if (record === undefined) continue;
@@ -194,7 +210,9 @@ export class ForwardedPartition implements PartitionWatcher {
       // The log was cut between the control record and its batch.
       if (epoch?.epoch !== source.leaderEpoch || offset >= epoch.endOffset) return undefined;
       if (offset < this.#endFor(record)) break;
+      if (transactionOf !== undefined) this.#undecided = offset;
       await this.#progress();
+      this.#undecided = -1;
     }
     if (transactionOf === undefined) return record;
     const aborted = await log.abortedTransactions(offset, (offset + 1) as Offset);

@@ -1,7 +1,7 @@
 // Sends the scheduled records of led partitions to `__schedules`.
 //
 // Contract: a record is sent when it is committed and its transaction, if any, has not been aborted. A new leader continues after the last record
-// that was accepted. Partitions without scheduled records cost nothing.
+// that was accepted. Until then, every replica keeps the record. Partitions without scheduled records cost nothing.
 
 import {
   failure,
@@ -11,8 +11,10 @@ import {
   type Failure,
   type Offset,
 } from '@tidemark/core';
-import type { Codecs } from '@tidemark/record';
+import type { Codecs, ValidatedBatch } from '@tidemark/record';
 import type { LeadershipListener, Partition } from '../partition.ts';
+import type { ProducedSchedules } from '../produce.ts';
+import type { RetentionHolder } from '../retention-floors.ts';
 import type { AppendedRange } from './append-times.ts';
 import { ForwardedPartition } from './forwarded-partition.ts';
 import type { Schedules } from './schedules.ts';
@@ -20,14 +22,17 @@ import type { Schedules } from './schedules.ts';
 export interface ScheduleForwarderOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  readonly schedules: Pick<Schedules, 'ask'>;
+  /** `schedules.max.records.per.partition` */
+  readonly maxWaitingRecords: number;
+  readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 
-export class ScheduleForwarder implements LeadershipListener {
+export class ScheduleForwarder implements LeadershipListener, ProducedSchedules, RetentionHolder {
+  readonly name = 'scheduled records that are not in __schedules yet';
   readonly #options: ScheduleForwarderOptions;
   readonly #led = new Map<Partition, ForwardedPartition>();
   #isClosed = false;
@@ -37,9 +42,9 @@ export class ScheduleForwarder implements LeadershipListener {
   }
 
   began(partition: Partition): void {
-    const { log, topic } = partition;
-    if (!isInternalTopic(topic) && log.scheduledFrom(log.logStartOffset) !== undefined)
-      this.#wake(partition, { baseOffset: log.logStartOffset, endOffset: log.logEndOffset }, -Infinity);
+    const { logStartOffset, logEndOffset } = partition.log;
+    if (this.neededFrom(partition, logStartOffset) === Infinity) return;
+    this.#open(partition)?.wake({ baseOffset: logStartOffset, endOffset: logEndOffset }, -Infinity);
   }
 
   ended(partition: Partition): void {
@@ -47,19 +52,37 @@ export class ScheduleForwarder implements LeadershipListener {
     this.#led.delete(partition);
   }
 
-  /** Called when scheduled records were appended to a led partition. */
-  appended(partition: Partition, range: AppendedRange): void {
-    this.#wake(partition, range, this.#options.clock.monotonicMs());
+  neededFrom(partition: Partition, from: Offset): number {
+    if (isInternalTopic(partition.topic)) return Infinity;
+    const acceptedEnd = this.#led.get(partition)?.acceptedEnd ?? 0;
+    return partition.log.scheduledFrom(Math.max(from, acceptedEnd) as Offset) ?? Infinity;
   }
 
-  #wake(partition: Partition, range: AppendedRange, appendedAtMs: number): void {
-    if (this.#isClosed) return;
+  admit(
+    partition: Partition,
+    first: ValidatedBatch,
+    count: number,
+    mayWait: boolean,
+  ): Failure | Promise<void> | undefined {
+    const forwarded = count === 0 ? this.#led.get(partition) : this.#open(partition);
+    return forwarded?.admission.admit(first, count, mayWait);
+  }
+
+  appended(partition: Partition, range: AppendedRange, count: number): void {
+    const forwarded = this.#open(partition);
+    forwarded?.admission.appended(count);
+    forwarded?.wake(range, this.#options.clock.monotonicMs());
+  }
+
+  /** The caller must have checked leadership in the same turn. */
+  #open(partition: Partition): ForwardedPartition | undefined {
+    if (this.#isClosed) return undefined;
     let forwarded = this.#led.get(partition);
     if (forwarded === undefined) {
       forwarded = new ForwardedPartition(partition, this.#options);
       this.#led.set(partition, forwarded);
     }
-    forwarded.wake(range, appendedAtMs);
+    return forwarded;
   }
 
   /**

@@ -34,6 +34,11 @@ const offset = integer<Offset>(Number.MAX_SAFE_INTEGER - 1, -1);
 const source = struct<SourcePosition>({ offset, leaderEpoch: integer<LeaderEpoch>(MAX_INT32, -1) });
 const timestamp = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
 const count = integer<number>(MAX_INT32);
+/** The last field of a message. The first version ignores it, and does not send it: its coordinators enforce the limit themselves. */
+const laterCount: FieldCodec<number> = {
+  ...count,
+  read: (reader) => (reader.left === 0 ? 0 : count.read(reader)),
+};
 /** A waiting record without its content. */
 const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
 const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
@@ -49,7 +54,7 @@ const codecs = {
         struct<SentRecord>({ offset, source, isDelay: flag, dueMs: timestamp, payload: byteString }),
       ),
     }),
-    answer: struct({ accepted: source }),
+    answer: struct({ accepted: source, waitingCount: laterCount }),
   },
   list: {
     request: struct({ destination, fromOffset: offset, maxCount: count }),

@@ -11,6 +11,8 @@ export interface ProducedBatches {
   readonly batches: readonly ValidatedBatch[];
   /** Number of offsets before those of the producer's records. Undefined if no record was hidden. */
   readonly shift?: number | undefined;
+  /** Number of hidden records. Default: 0. */
+  readonly scheduledCount?: number | undefined;
 }
 
 /** `bytes` contains the validated `batches`. Returns INVALID_RECORD if a schedule is invalid. */
@@ -38,5 +40,5 @@ export function withoutScheduled(
     appended.push({ at, ...readBatchHeader(batch), hasMarkedHeader: false });
     at += batch.length;
   }
-  return { ok: true, bytes: joined, batches: appended, shift: hidden.shift };
+  return { ok: true, bytes: joined, batches: appended, shift: hidden.shift, scheduledCount: hidden.count };
 }

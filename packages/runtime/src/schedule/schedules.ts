@@ -58,6 +58,12 @@ export class Schedules {
     this.#pauses.close();
   }
 
+  /** Creates `__schedules` if it does not exist. POLICY_VIOLATION: the controller has rejected it. */
+  async ensureTopic(timeoutMs: number): Promise<Failure | undefined> {
+    const created = await this.#options.ensureTopic(timeoutMs);
+    return isFailure(created) ? created : undefined;
+  }
+
   /** Creates `__schedules` if it does not exist. Does not retry. */
   async ask<T extends ScheduleCall>(call: T, request: CallRequest<T>): Promise<CallAnswer<T> | Failure> {
     if (!this.isUsed) {
