@@ -3,7 +3,15 @@
 // and CRC are recomputed. Compressed batches are compressed again with the same codec. The input is not modified. The first compaction that
 // retains a tombstone gives the batch a delete horizon: attribute bit 6 is set, and the base timestamp holds the horizon (KIP-534).
 
-import { failure, type Failure, NO_LIMIT, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';
+import {
+  decodeUtf8,
+  failure,
+  type Failure,
+  NO_LIMIT,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
@@ -18,7 +26,7 @@ import {
 import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { viewOf } from './record-header.ts';
-import { varlongBytes, writeVarint, writeVarlong } from './varint.ts';
+import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 import { decompressStored } from './stored-batch.ts';
 
 /** The current record. Valid only until the next one is visited. */
@@ -95,6 +103,52 @@ export function compactBatch(batch: Uint8Array, rules: CompactionRules): Compact
     recordCount: kept.length / 2,
   });
   return { ok: true, kept: 'some', bytes };
+}
+
+/** A copy of a complete batch without the headers whose keys are selected. Everything else stays as it is. */
+export function withoutHeaders(
+  batch: Uint8Array,
+  rules: Pick<CompactionRules, 'codecs'>,
+  isRemoved: (key: string) => boolean,
+): Uint8Array | Failure {
+  const walk = new Walk(batch, rules);
+  const { frame, header } = walk;
+  let plain: Uint8Array | undefined;
+  let to = 0;
+  const fault = walk.run(({ bytes }, at, end) => {
+    // No record grows.
+    plain ??= new Uint8Array(bytes.length);
+    const kept: Uint8Array[] = [];
+    for (let next = frame.headersAt; next < end;) {
+      const headerAt = next;
+      const keyLength = frame.varint(bytes, next, end);
+      const key = decodeUtf8(viewOf(bytes, frame.position, keyLength));
+      const valueLength = frame.varint(bytes, frame.position + keyLength, end);
+      next = frame.position + Math.max(0, valueLength);
+      if (!isRemoved(key)) kept.push(bytes.subarray(headerAt, next));
+    }
+    frame.varint(bytes, at, end);
+    const fields = bytes.subarray(frame.position, frame.valueAt + Math.max(0, frame.valueLength));
+    const bodyBytes = kept.reduce(
+      (sum, { length }) => sum + length,
+      fields.length + varintBytes(kept.length),
+    );
+    to = writeVarint(plain, to, bodyBytes);
+    plain.set(fields, to);
+    to = writeVarint(plain, to + fields.length, kept.length);
+    for (const each of kept) {
+      plain.set(each, to);
+      to += each.length;
+    }
+  });
+  if (fault !== undefined || plain === undefined) return fault ?? batch;
+  const { compression } = header;
+  const records = viewOf(plain, 0, to);
+  return withHeader(
+    batch,
+    compression === 'none' ? records : rules.codecs![compression].compress(records),
+    header,
+  );
 }
 
 /** The batch without records. It preserves the producer's sequence number and the log end offset (like Kafka's writeEmptyHeader). */

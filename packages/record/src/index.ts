@@ -34,6 +34,7 @@ export {
   compactBatch,
   emptiedBatch,
   forEachRecord,
+  withoutHeaders,
   type CompactedBatch,
   type CompactedRecord,
   type CompactionRules,

@@ -55,7 +55,7 @@ export type RequestedDelivery =
 
 const AT_ONCE: RequestedDelivery = { ok: true, at: 'once' };
 
-export function isScheduleHeader({ key }: RecordHeader): boolean {
+export function isScheduleHeader({ key }: Pick<RecordHeader, 'key'>): boolean {
   return key === DELIVER_AT_HEADER || key === DELAY_HEADER || key === DELAY_LEVEL_HEADER;
 }
 

@@ -2,6 +2,7 @@
 //
 // - A batch with only scheduled records becomes a control batch with the same producer ID and sequence.
 // - Otherwise, the batch keeps its other records, with gaps between them. One control batch in front of the request contains the scheduled ones.
+// - Records that are due already stay where they are, without the header of their schedule.
 //
 // Contract: offsets and sequences do not change, so retries are recognized as usual. All batches are appended together.
 
@@ -36,6 +37,7 @@ import {
   isScheduleHeader,
   requestedDelivery,
   type RequestedDelivery,
+  withoutHeaders,
 } from '@tidemark/record';
 import type { ScheduledRecord } from './schedule-request.ts';
 import type { Delivery } from './schedule-shard.ts';
@@ -72,6 +74,15 @@ interface HiddenRecord {
   readonly timeMs: number;
   readonly payload: Uint8Array;
 }
+
+interface ScheduledInBatch {
+  /** The records that have to wait, by their offset in the batch. */
+  readonly hidden: ReadonlyMap<number, HiddenRecord>;
+  /** Whether a record has a schedule, but is due. */
+  readonly hasDue: boolean;
+}
+
+const NONE_SCHEDULED: ScheduledInBatch = { hidden: new Map(), hasDue: false };
 
 /**
  * Maximum size of key, value and headers of a scheduled record, in bytes. They are sent between brokers, whose requests are limited to twice this
@@ -114,10 +125,13 @@ export function hideScheduled(
   let count = 0;
   let endsWithGap = false;
   let compression: CompressionType = 'none';
-  for (const { bytes, mayHide } of requested) {
-    const header = readBatchHeader(bytes);
-    const hidden = mayHide ? scheduledIn(bytes, nowMs, codecs) : new Map<number, HiddenRecord>();
-    if (isFailure(hidden)) return hidden;
+  for (const { bytes: sent, mayHide } of requested) {
+    const header = readBatchHeader(sent);
+    const found = mayHide ? scheduledIn(sent, nowMs, codecs) : NONE_SCHEDULED;
+    if (isFailure(found)) return found;
+    const { hidden, hasDue } = found;
+    const bytes = hasDue ? withoutHeaders(sent, { codecs }, (key) => isScheduleHeader({ key })) : sent;
+    if (isFailure(bytes)) return bytes;
     count += hidden.size;
     endsWithGap = hidden.size > 0 && hidden.size < header.recordCount && hidden.has(header.lastOffsetDelta);
     if (hidden.size === 0) batches.push(bytes);
@@ -142,7 +156,12 @@ export function hideScheduled(
   if (apart.length === 0) return { ok: true, batches, shift: 0, count };
   const { length: shift } = apart;
   const records = apart.map((record, at) => ({ ...record, distance: record.distance + shift - at }));
-  return { ok: true, batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches], shift, count };
+  return {
+    ok: true,
+    batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches],
+    shift,
+    count,
+  };
 }
 
 /**
@@ -182,7 +201,9 @@ export function deliveryBatch(
   payloads.forEach((bytes, at) => {
     const { key, value, headers } = decodePayload(bytes);
     const { dueMs } = records[at]!;
-    builder.append(nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs, key, value, headers);
+    // A stored recurring record can have such headers.
+    const kept = headers.filter((header) => !isScheduleHeader(header));
+    builder.append(nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs, key, value, kept);
   });
   return builder.build({ producerId, producerEpoch, baseSequence });
 }
@@ -199,13 +220,9 @@ export function checkScheduledSize(payload: Uint8Array): Failure | undefined {
   );
 }
 
-/** The records that have to wait, by their offset in the batch. */
-function scheduledIn(
-  batch: Uint8Array,
-  nowMs: TimestampMs,
-  codecs: Codecs,
-): ReadonlyMap<number, HiddenRecord> | Failure {
+function scheduledIn(batch: Uint8Array, nowMs: TimestampMs, codecs: Codecs): ScheduledInBatch | Failure {
   const hidden = new Map<number, HiddenRecord>();
+  let hasDue = false;
   const { baseOffset, isTransactional, producerId } = readBatchHeader(batch);
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
   cursor.load(batch);
@@ -218,6 +235,7 @@ function scheduledIn(
       return failure(requested.error, `record ${delta} of the batch: ${requested.message}`);
     }
     const time = waitingTime(requested, nowMs);
+    hasDue ||= time === undefined && requested.at !== 'once';
     if (time === undefined) continue;
     const kept = headers.filter((header) => !isScheduleHeader(header));
     const payload = encodePayload({ key: cursor.key(), value: cursor.value(), headers: kept });
@@ -227,7 +245,7 @@ function scheduledIn(
     const transactionOf = isTransactional ? producerId : undefined;
     hidden.set(delta, { distance: 0, transactionOf, ...time, payload });
   }
-  return cursor.failure ?? hidden;
+  return cursor.failure ?? { hidden, hasDue };
 }
 
 function controlBatch(

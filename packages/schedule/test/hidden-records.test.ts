@@ -198,9 +198,19 @@ describe('the scheduled records of a batch', () => {
     });
   });
 
-  it('lead to no change if all are due, and to an error if one is invalid', () => {
-    const due = batchOf([{ text: 'a' }, { text: 'b', delayMs: 0 }]);
-    expect(appended(due)).to.deep.equal([due]);
+  for (const compression of ['none', 'gzip'] as const) {
+    it(`lose only the header of their schedule if they are due (${compression})`, () => {
+      const options = { compression, isTransactional: true };
+      // The record has just too many bytes for a length of one byte.
+      const text = 'b'.repeat(15);
+      const sent = (...records: readonly Sent[]): unknown => appended(batchOf(records, options));
+      expect(sent({ text: 'a' }, { text, delayMs: 0 })).to.deep.equal(sent({ text: 'a' }, { text }));
+      const later = { text: 'c', delayMs: 5 };
+      expect(sent({ text, delayMs: 0 }, later)).to.deep.equal(sent({ text }, later));
+    });
+  }
+
+  it('lead to an error if one is invalid', () => {
     const bytes = batchOf([{ text: 'a' }, { text: 'b', delayMs: -1 }]);
     const invalid = hideScheduled([{ bytes, mayHide: true }], NOW_MS, codecs);
     expect(invalid.ok ? '' : invalid.message).to.contain('record 1 of the batch: tidemark.delay.ms is "-1"');
