@@ -87,6 +87,22 @@ describe('a coordinator of scheduled records', () => {
     expect(found.payload.buffer.byteLength).to.be.below(1_100_000);
   });
 
+  it('writes nothing for an unchanged recurring record, also while it is being delivered', async () => {
+    const destination = await schedule(0, [], 0);
+    const put = (value: number) => {
+      const payload = encodePayload({ key: null, value: Uint8Array.of(value), headers: [] });
+      const request = { destination, name: 'tick', expression: '* * * * * ?', timeZone: 'UTC', payload };
+      return node.clock.settle(node.coordinator.answer('repeat', request));
+    };
+    const first = await put(1);
+    await node.clock.advance(5_000);
+    expect(node.begun).to.have.length(1);
+    const { log } = node.replicas.partition(SCHEDULES_TOPIC, 0 as PartitionIndex)!;
+    const { logEndOffset } = log;
+    expect([await put(1), log.logEndOffset]).to.deep.equal([first, logEndOffset]);
+    expect(await put(2)).to.include({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
+  });
+
   it('keeps tombstones for a week, so that a broker that was down does not deliver records again', () => {
     const { settings } = node.replicas.partition(SCHEDULES_TOPIC, 0 as PartitionIndex)!;
     expect(settings.log.deleteRetentionMs).to.equal(7 * 86_400_000);

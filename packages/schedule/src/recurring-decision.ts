@@ -1,6 +1,6 @@
 // Decides on requests for recurring records, and on their next time.
 
-import { failure, type TimestampMs } from '@tidemark/core';
+import { failure, isFailure, type TimestampMs } from '@tidemark/core';
 import { CronSchedule } from './cron-schedule.ts';
 import type { DestinationState } from './destination.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
@@ -16,9 +16,10 @@ const MAX_RECURRING = 1_000;
 /** As for topics. */
 const MAX_NAME_LENGTH = 249;
 
+/** Applications declare their recurring records at every start. That must neither drop a time nor repeat one. */
 export function repeat(
   state: DestinationState,
-  { name, expression, timeZone, payload }: ScheduleRequestOf<'repeat'>,
+  { name, expression, timeZone, payload, samePayloadAt }: ScheduleRequestOf<'repeat'>,
   timestampMs: TimestampMs,
 ): Decision<'repeat'> {
   const { destination, recurring, progress } = state;
@@ -27,14 +28,19 @@ export function repeat(
     const message = `the name of a recurring record has ${name.length} characters, but must have 1 to ${MAX_NAME_LENGTH}`;
     return refuse(failure('INVALID_REQUEST', message));
   }
+  const known = recurring.get(name);
+  const hasSameTimes = known?.expression === expression && known.timeZone === timeZone;
+  if (hasSameTimes && known.storedAt === samePayloadAt) {
+    return { records: [], response: { ok: true, dueMs: known.dueMs } };
+  }
   if (progress.recurring === name) return refuse(busy(name));
-  if (recurring.get(name) === undefined && recurring.size >= MAX_RECURRING) {
+  if (known === undefined && recurring.size >= MAX_RECURRING) {
     const message = `the partition has ${recurring.size} recurring records, which is the limit: cancel others first`;
     return refuse(failure('INVALID_REQUEST', message));
   }
-  const parsed = CronSchedule.parse(expression, timeZone, timestampMs);
-  if (!parsed.ok) return refuse(parsed);
-  const { dueMs } = parsed;
+  const next = hasSameTimes ? known : CronSchedule.parse(expression, timeZone, timestampMs);
+  if (isFailure(next)) return refuse(next);
+  const dueMs = known !== undefined && known.dueMs <= timestampMs ? known.dueMs : next.dueMs;
   const record = { type: 'recurring', destination, name, expression, timeZone, dueMs, payload } as const;
   return { records: [record], response: { ok: true, dueMs } };
 }

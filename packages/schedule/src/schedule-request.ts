@@ -43,6 +43,8 @@ interface Requests {
     /** An IANA name, such as `Europe/Berlin`. */
     readonly timeZone: string;
     readonly payload: Uint8Array;
+    /** The offset of a record in `__schedules` with the same payload, if the caller has found one. The shard does not keep payloads. */
+    readonly samePayloadAt?: number | undefined;
   };
   readonly cancelRecurring: { readonly destination: Destination; readonly name: string };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */

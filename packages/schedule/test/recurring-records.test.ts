@@ -60,6 +60,38 @@ describe('recurring records', () => {
     expect(deliveredAt(after)).to.deep.equal(['report 5', 'report 65']);
   });
 
+  it('keep a time that is due when they are replaced', () => {
+    const schedules = new Schedules();
+    for (const name of ['same', 'content', 'times']) schedules.repeat(name, '0/10 * * * * ?');
+    schedules.repeat('last', '30 13 22 14 11 ? 2023');
+    schedules.nowMs = 11_000;
+    schedules.repeat('same', '0/10 * * * * ?');
+    schedules.repeat('content', '0/10 * * * * ?', 'new content');
+    schedules.repeat('times', '35 * * * * ?');
+    expect(schedules.repeat('last', '30 13 22 14 11 ? 2023')).to.equal('ok');
+    schedules.compact();
+    const after = schedules.failedOver();
+    after.pass(4_000);
+    expect([...deliveredAt(after)].sort()).to.deep.equal([
+      'last 11',
+      'new content 11',
+      'same 11',
+      'times 11',
+      'times 15',
+    ]);
+  });
+
+  it('do not repeat a time when they are declared after the clock was set back', () => {
+    const before = new Schedules();
+    before.repeat('report', '0/10 * * * * ?');
+    before.pass(10_000);
+    before.nowMs = 9_000;
+    const after = before.failedOver();
+    after.repeat('report', '0/10 * * * * ?');
+    after.pass(11_000);
+    expect(deliveredAt(after)).to.deep.equal(['report 10', 'report 20']);
+  });
+
   it('are removed after their last time', () => {
     const schedules = new Schedules();
     schedules.repeat('once', '30 13 22 14 11 ? 2023');

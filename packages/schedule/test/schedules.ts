@@ -152,8 +152,8 @@ export class Schedules {
     return this.told({ type: 'reschedule', destination: orders, ...changes });
   }
 
-  repeat(name: string, expression: string): string | undefined {
-    const payload = encodeUtf8(name);
+  repeat(name: string, expression: string, text = name): string | undefined {
+    const payload = encodeUtf8(text);
     return this.told({ type: 'repeat', destination: orders, name, expression, timeZone: 'UTC', payload });
   }
 

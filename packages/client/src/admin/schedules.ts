@@ -131,8 +131,9 @@ export class ScheduleCalls {
   }
 
   /**
-   * Adds a record that is delivered each time the cron expression matches, or replaces the one with the same name. Resolves with the first time, in
-   * milliseconds since the Unix epoch. Rejects with INVALID_REQUEST if the expression is invalid or never matches.
+   * Adds a record that is delivered each time the cron expression matches, or replaces the one with the same name. An unchanged record keeps its
+   * next time, and a time that is due is never dropped. Resolves with the next time, in milliseconds since the Unix epoch.
+   * Rejects with INVALID_REQUEST if the expression is invalid or never matches.
    */
   async putRecurring(record: NewRecurringRecord): Promise<number> {
     const { topic, partition, name, cron, timeZone = '', key, value, headers } = record;

@@ -70,7 +70,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
   }
 
   /** The key, value and headers of a waiting record, or the error of the read. */
-  async payloadOf({ storedAt }: WaitingRecord): Promise<Uint8Array | Failure> {
+  async payloadOf({ storedAt }: Pick<WaitingRecord, 'storedAt'>): Promise<Uint8Array | Failure> {
     const payloads = await this.#payloads([storedAt]);
     return isFailure(payloads) ? payloads : payloads[0]!;
   }

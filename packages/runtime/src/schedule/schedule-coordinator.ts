@@ -153,7 +153,15 @@ const answers: {
   },
   listRecurring: (served, { destination }) =>
     Promise.resolve({ records: served.shard?.listRecurring(destination) ?? [] }),
-  repeat: (served, request) => ask<'repeat'>(served, { type: 'repeat', ...request }, request.payload.length),
+  repeat: async (served, request) => {
+    const { destination, name, payload } = request;
+    const known = served.shard?.listRecurring(destination).find((each) => each.name === name);
+    const stored = known?.sizeBytes === payload.length ? await served.payloadOf(known) : undefined;
+    // A record that cannot be read is replaced.
+    const isSame = stored instanceof Uint8Array && stored.every((byte, at) => byte === payload[at]);
+    const samePayloadAt = isSame ? known?.storedAt : undefined;
+    return ask<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
+  },
   cancelRecurring: (served, request) =>
     ask<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
 };

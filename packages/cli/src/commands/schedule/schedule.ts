@@ -185,7 +185,7 @@ export async function repeatRecord(
       ...{ cron, timeZone, headers, key: key ?? null, value: value ?? null },
     }),
   );
-  context.io.stderr.write(`${text} will be delivered at ${isoTime(nextAtMs)} for the first time\n`);
+  context.io.stderr.write(`${text} will be delivered next at ${isoTime(nextAtMs)}\n`);
   return undefined;
 }
 
