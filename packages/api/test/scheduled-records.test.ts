@@ -4,6 +4,7 @@ import { encodePayload } from '@tidemark/schedule';
 import { expect } from 'chai';
 import type { BrokerContext, Call } from '@tidemark/api';
 import { cancelScheduledRecords } from '../src/requests/schedule/cancel-scheduled-records.ts';
+import { putRecurringRecords } from '../src/requests/schedule/put-recurring-records.ts';
 import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-records.ts';
 
 /** A broker with a scheduled record of `sizeBytes` in each partition. With `isReplaced`, it does not know yet that there is another leader. */
@@ -47,6 +48,17 @@ describe('ListScheduledRecords', () => {
       return records.filter(({ content }) => content != null).length;
     };
     expect([await shown(10), await shown(300_000), await shown(2_000_000)]).to.deep.equal([8, 3, 1]);
+  });
+});
+
+describe('PutRecurringRecords', () => {
+  it('does not pass Unix cron to a coordinator at metadata.version 1', async () => {
+    const image = { metadataVersion: 1, allows: () => false };
+    const context = { ...brokerWith(10), metadata: { image } } as unknown as BrokerContext;
+    const record = { topic: 't', topicId: '', partition: 0, name: 'n', timeZone: '', content: null };
+    const records = ['0 3 * * *', ' @daily'].map((cron) => ({ ...record, cron }));
+    const { results } = await putRecurringRecords.handle(context, { records }, {} as Call);
+    for (const { error } of results!) expect(error?.message).to.contain('needs metadata.version 2');
   });
 });
 

@@ -22,6 +22,8 @@ export const formatLevels = {
   deletedTopics: 2,
   /** The request with which followers get the retention floors of their leader. */
   retentionFloors: 2,
+  /** Recurring records with five cron fields. A coordinator at level 1 would remove them after their first delivery. */
+  unixCron: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
   replicaRepair: 2,
   /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */

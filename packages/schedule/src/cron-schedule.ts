@@ -1,4 +1,4 @@
-// The due times of a recurring record: a Quartz cron expression in a time zone. `croner` calculates the times. This file accepts only what
+// The due times of a recurring record: a Quartz or Unix cron expression in a time zone. `croner` calculates the times. This file accepts only what
 // Quartz accepts, and translates what `croner` writes differently.
 //
 // Daylight-saving changes: times of day fire once, at the end of the gap if they are skipped. Expressions with `*` or a step in second, minute
@@ -6,6 +6,7 @@
 
 import { Cron } from 'croner';
 import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
+import { isUnixCron, toQuartz } from './unix-cron.ts';
 
 interface Field {
   readonly name: string;
@@ -52,8 +53,9 @@ export class CronSchedule {
   }
 
   /**
-   * `expression`: second, minute, hour, day of month, month, day of week and, optionally, year. `timeZone`: an IANA name, such as
-   * `Europe/Berlin`. Returns INVALID_REQUEST if one of them is not valid, or if the expression never fires after `nowMs`.
+   * `expression`: second, minute, hour, day of month, month, day of week and, optionally, year; or the five fields of Unix cron.
+   * `timeZone`: an IANA name, such as `Europe/Berlin`.
+   * Returns INVALID_REQUEST if one of them is not valid, or if the expression never fires after `nowMs`.
    */
   static parse(expression: string, timeZone: string, nowMs: TimestampMs): ParsedCron {
     const translated = translate(expression);
@@ -104,11 +106,25 @@ function nextOf({ cron, only }: Part<Cron>, timestampMs: TimestampMs): Timestamp
 
 /** Returns the expressions for `croner`. */
 function translate(expression: string): readonly Part<string>[] | Failure {
-  const parts = expression.trim().toUpperCase().split(/\s+/);
-  if (expression.length > MAX_LENGTH || (parts.length !== 6 && parts.length !== 7)) {
+  if (expression.length > MAX_LENGTH) return invalid(expression, `has more than ${MAX_LENGTH} characters`);
+  const inQuartz = isUnixCron(expression) ? toQuartz(expression) : [expression];
+  if (typeof inQuartz === 'string') return invalid(expression, inQuartz);
+  const all: Part<string>[] = [];
+  for (const quartz of inQuartz) {
+    const parts = translateQuartz(quartz, expression);
+    if (isFailure(parts)) return parts;
+    all.push(...parts);
+  }
+  return all;
+}
+
+/** `expression`: as the user has written it, for errors. */
+function translateQuartz(quartz: string, expression: string): readonly Part<string>[] | Failure {
+  const parts = quartz.trim().toUpperCase().split(/\s+/);
+  if (parts.length !== 6 && parts.length !== 7) {
     return invalid(
       expression,
-      `must have 6 or 7 fields in at most ${MAX_LENGTH} characters: second minute hour day-of-month month day-of-week [year]`,
+      'must have 5 fields (minute hour day-of-month month day-of-week), or 6 or 7 as in Quartz, with the second in front and optionally the year at the end',
     );
   }
   if ((parts[DAY_OF_MONTH] === '?') === (parts[DAY_OF_WEEK] === '?')) {

@@ -11,6 +11,7 @@ export {
 } from './schedule-shard.ts';
 export type { WaitingRecord } from './waiting-records.ts';
 export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
+export { isUnixCron } from './unix-cron.ts';
 export type { RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,

@@ -4,7 +4,7 @@ import type { TimestampMs } from '@tidemark/core';
 
 export interface RecurringRecord {
   readonly name: string;
-  /** A Quartz cron expression. */
+  /** A Quartz or Unix cron expression. */
   readonly expression: string;
   /** An IANA name, such as `Europe/Berlin`. */
   readonly timeZone: string;

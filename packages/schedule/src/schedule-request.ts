@@ -38,7 +38,7 @@ interface Requests {
     readonly destination: Destination;
     /** Unique per destination. */
     readonly name: string;
-    /** A Quartz cron expression. */
+    /** A Quartz or Unix cron expression. */
     readonly expression: string;
     /** An IANA name, such as `Europe/Berlin`. */
     readonly timeZone: string;

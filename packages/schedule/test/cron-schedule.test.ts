@@ -53,6 +53,31 @@ describe('a cron schedule', () => {
     ['0 0 0 1 7/6 ?', ['2026-07-01T00:00', '2027-07-01T00:00']],
     ['0 0 12 1 1 ? 2199', ['2199-01-01T12:00']],
     ['0 0 12 1 1 ? 2030-2031', ['2030-01-01T12:00', '2031-01-01T12:00']],
+    // Unix cron.
+    ['0 12 * * *', january(1, 2, 3)],
+    ['0 12 * * 0', january(4, 11)],
+    ['0 12 * * 7', january(4, 11)],
+    ['0 12 * * 1', january(5, 12)],
+    ['0 12 * * 0-7', january(1, 2, 3, 4, 5, 6, 7)],
+    ['0 12 * * 5-7', january(2, 3, 4, 9)],
+    ['0 12 * * fri-sun', january(2, 3, 4, 9)],
+    ['0 12 * jan Mon,3', january(5, 7, 12)],
+    ['0 12 * * */2', january(1, 3, 4, 6, 8)],
+    ['0 12 * * 1-5/2', january(2, 5, 7, 9)],
+    ['0 12 * * 5L', january(30)],
+    ['0 12 * * 0#2', january(11)],
+    ['0 12 */10 * *', january(1, 11, 21, 31)],
+    ['0 12 1 */3 *', ['2026-01-01T12:00', '2026-04-01T12:00']],
+    ['0 12 13 * 5', january(2, 9, 13, 16)],
+    ['0 12 */10 * 1', january(1, 5, 11, 12)],
+    ['0 12 */1 * 1', january(5, 12)],
+    ['0 12 30 2 1', ['2026-02-02T12:00', '2026-02-09T12:00']],
+    ['*/20 1 * * *', ['00', '20', '40'].map((minute) => `2026-01-01T01:${minute}`)],
+    ['@hourly', ['2026-01-01T01:00', '2026-01-01T02:00']],
+    ['@daily', ['2026-01-02T00:00', '2026-01-03T00:00']],
+    ['@weekly', ['2026-01-04T00:00', '2026-01-11T00:00']],
+    ['@monthly', ['2026-02-01T00:00', '2026-03-01T00:00']],
+    ['@yearly', ['2027-01-01T00:00', '2028-01-01T00:00']],
   ];
   for (const [expression, expected] of cases) {
     it(`${expression} fires at ${expected.join(', ')}`, () => {
@@ -65,8 +90,15 @@ describe('a cron schedule', () => {
       ['0 0 12 * * *', 'must have ? in either'],
       ['0 0 12 ? * ?', 'must have ? in either'],
       ['0 0 12 13 * 6', 'must have ? in either'],
-      ['0 12 * * ?', 'must have 6 or 7 fields'],
-      ['@daily', 'must have 6 or 7 fields'],
+      ['0 12 * * ?', 'has five fields and a ?'],
+      ['0 12 * *', 'must have 5 fields'],
+      ['@reboot', 'is not one of @yearly'],
+      ['0 12 * * 8', 'invalid day of week'],
+      ['0 12 * * 1,', 'invalid day of week'],
+      ['0 12 * * */0', 'invalid day of week'],
+      ['60 12 * * *', 'is not valid'],
+      ['0 12 32 * 1', 'is not valid'],
+      ['0 12 30 2 *', 'never fires'],
       ['0 ? 12 * * ?', 'invalid field: ?'],
       ['0 0 12 ? * +2', 'invalid field: +2'],
       ['0 0 12 ? * 0', 'is not valid'],
@@ -121,6 +153,15 @@ describe('a cron schedule', () => {
       );
       expect(times('0 0/10 * * * ?', 18, 'Europe/Berlin', '2026-10-24T23:50:00Z')).to.deep.equal(expected);
     });
+  });
+
+  it('treats changes of daylight-saving time the same in Unix cron', () => {
+    for (const from of ['2026-03-28T23:00:00Z', '2026-10-24T23:00:00Z']) {
+      for (const time of ['30 2', '30 2,14', '*/30 *']) {
+        const quartz = times(`0 ${time} * * ?`, 8, 'Europe/Berlin', from);
+        expect(times(`${time} * * *`, 8, 'Europe/Berlin', from)).to.deep.equal(quartz);
+      }
+    }
   });
 
   it('does not make up for times that were missed in an outage', () => {

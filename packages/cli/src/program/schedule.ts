@@ -59,7 +59,7 @@ Producers schedule records with a header, or with the command line:
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:NAME; replaces the record with this name'))
       .requiredOption(
         '--cron <expression>',
-        "Quartz: second minute hour day month weekday, e.g. '0 30 7 ? * MON-FRI'",
+        "minute hour day month weekday, e.g. '30 7 * * MON-FRI' or '@daily'",
       )
       .option('--time-zone <zone>', 'such as Europe/Berlin', 'UTC')
       .option('-k, --key <key>', 'the key of the record')
@@ -68,7 +68,8 @@ Producers schedule records with a header, or with the command line:
       .addHelpText(
         'after',
         `
-One of the two days must be "?". Weekdays are 1 (Sunday) to 7, or SUN to SAT. After an outage, the record is delivered once for all missed times.`,
+Sunday is 0 or 7. Six or seven fields are read as in Quartz: the second comes first, one of the two days is "?", and Sunday is 1.
+After an outage, the record is delivered once for all missed times.`,
       ),
     async () => (await load()).repeatRecord,
   );

@@ -48,7 +48,7 @@ export type RescheduleOutcome = 'RESCHEDULED' | CancelOutcome;
 export interface NewRecurringRecord extends TopicPartition {
   /** Unique in the partition, 1 to 249 characters. */
   readonly name: string;
-  /** A Quartz cron expression: second, minute, hour, day of month, month, day of week and optionally year, such as `0 30 7 ? * MON-FRI`. */
+  /** Unix cron with five fields, such as `30 7 * * MON-FRI` or `@daily`, or Quartz cron with six or seven, such as `0 30 7 ? * MON-FRI`. */
   readonly cron: string;
   /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string;

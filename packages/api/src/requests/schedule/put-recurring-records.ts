@@ -1,8 +1,9 @@
 // ScheduleService.PutRecurringRecords.
 
 import { failure, isFailure } from '@tidemark/core';
+import { levelTooLow } from '@tidemark/controller';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
-import { checkScheduledSize } from '@tidemark/schedule';
+import { checkScheduledSize, isUnixCron } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
@@ -28,6 +29,11 @@ export const putRecurringRecords = defineRequest({
         if (name.length === 0 || name.length > MAX_NAME_LENGTH) {
           const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_NAME_LENGTH}`;
           return failure('INVALID_REQUEST', message);
+        }
+        const { image } = context.metadata;
+        if (!image.allows('unixCron') && isUnixCron(expression)) {
+          const message = levelTooLow('Unix cron', 'unixCron', image.metadataVersion);
+          return failure('INVALID_REQUEST', `${message}. Until then, use the six fields of Quartz`);
         }
         const payload = payloadOf(content ?? {});
         const tooLarge = checkScheduledSize(payload);
