@@ -133,6 +133,26 @@ describe('scheduled records', function () {
     await admin.close();
   });
 
+  it('of a recreated topic are not affected by receipts of the former one', async () => {
+    const topic = await newTopic();
+    const former = await producer.send({ topic, value: 'ann', delayMs: 3_600_000 });
+    const admin = new Admin({ brokers });
+    await admin.deleteTopic(topic);
+    await admin.createTopic({ name: topic, partitions: 1 });
+    const other = new Producer({ brokers });
+    const { topicId, offset } = await other.send({ topic, value: 'bob', delayMs: 3_600_000 });
+    expect(offset).to.equal(former.offset);
+    const { schedules } = admin;
+    const outcomes = [
+      await schedules.cancel(former),
+      await schedules.reschedule(former, 0),
+      await schedules.list(former),
+    ];
+    expect(outcomes).to.deep.equal(['NOT_FOUND', 'NOT_FOUND', []]);
+    expect((await schedules.list({ topic, partition: 0 }))[0]).to.include({ topicId, offset });
+    await Promise.all([admin.close(), other.close()]);
+  });
+
   it('are rejected if the time is invalid or after their expiry', async () => {
     const topic = await newTopic();
     const refusal = (record: object): Promise<unknown> => producer.send({ topic, ...record }).catch(String);

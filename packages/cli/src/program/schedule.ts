@@ -1,5 +1,5 @@
 // Declares `tidemark schedule ...`.
-import { Argument, type Command } from 'commander';
+import { Argument, Option, type Command } from 'commander';
 import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
 
 const load = () => import('../commands/schedule/schedule.ts');
@@ -7,6 +7,11 @@ const record = (name: string): Argument =>
   new Argument(
     name,
     'TOPIC:PARTITION:OFFSET of a waiting record, or TOPIC:PARTITION:NAME of a recurring one',
+  );
+const topicId = (): Option =>
+  new Option(
+    '--topic-id <id>',
+    'as in the receipt; never selects a record of a later topic with the same name',
   );
 
 export function declareSchedule(host: Host, program: Command): void {
@@ -33,14 +38,16 @@ Producers schedule records with a header, or with the command line:
     host,
     withCluster(schedules.command('show'))
       .description('Show a waiting record with its key, value and headers')
-      .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET, as listed and in the receipt')),
+      .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET, as listed and in the receipt'))
+      .addOption(topicId()),
     async () => (await load()).showScheduled,
   );
   runs(
     host,
     withCluster(schedules.command('cancel'))
       .description('Prevent the delivery of records')
-      .addArgument(record('<record...>')),
+      .addArgument(record('<record...>'))
+      .addOption(topicId()),
     async () => (await load()).cancelScheduled,
   );
   runs(
@@ -48,6 +55,7 @@ Producers schedule records with a header, or with the command line:
     withCluster(schedules.command('move'))
       .description('Change when a waiting record is delivered')
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET, as listed and in the receipt'))
+      .addOption(topicId())
       .option('--at <time>', 'a time, such as 2026-12-31T18:00:00Z, or in ms since 1970')
       .option('--delay <duration>', 'from now, such as 90s or 2h', durationArgument('--delay')),
     async () => (await load()).moveScheduled,

@@ -11,6 +11,8 @@ import type { AdminSettings } from '../settings/admin-settings.ts';
 
 /** A record that waits for its delivery. */
 export interface ScheduledRecord extends TopicPartition {
+  /** Empty if the broker is too old to report it. */
+  readonly topicId: string;
   /** As in the receipt of the producer. */
   readonly offset: number;
   /** In milliseconds since the Unix epoch. */
@@ -37,6 +39,8 @@ export interface ListScheduledOptions {
 }
 
 export interface ScheduledRecordId extends TopicPartition {
+  /** Receipts and listed records have it. Without it, the offset can be that of a later topic with the same name. */
+  readonly topicId?: string | undefined;
   readonly offset: number;
 }
 
@@ -76,13 +80,13 @@ export class ScheduleCalls {
     this.#settings = settings;
   }
 
-  /** Lists the waiting records of a partition in the order of their offsets. */
+  /** Lists the waiting records of a partition in the order of their offsets. There are none if `topicId` is that of a deleted topic. */
   async list(
-    place: TopicPartition,
+    place: Omit<ScheduledRecordId, 'offset'>,
     { fromOffset = 0, maxCount = 0, includeContent = false }: ListScheduledOptions = {},
   ): Promise<readonly ScheduledRecord[]> {
-    const { topic, partition } = withFields(place, ['topic', 'partition']);
-    const partitions = [{ topic, partition, fromOffset }];
+    const { topic, topicId = '', partition } = withFields(place, ['topic', 'partition']);
+    const partitions = [{ topic, topicId, partition, fromOffset }];
     const [answer] = await this.#calls.call(
       [{ topic, partition }],
       (channel, _group, timeoutMs) =>
@@ -95,14 +99,15 @@ export class ScheduleCalls {
     );
     return answer!.records.map(({ offset, deliverAtMs, sizeBytes, content }) => ({
       ...{ topic, partition, offset, deliverAtMs, sizeBytes },
+      topicId: answer!.topicId,
       ...(content === null ? {} : { content: contentOf(content) }),
     }));
   }
 
   /** Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result. */
   async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
-    const { topic, partition, offset } = withFields(id, ID_FIELDS);
-    const records = [{ topic, partition, offset }];
+    const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
+    const records = [{ topic, topicId, partition, offset }];
     return this.#change<CancelOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.CancelScheduledRecords, { records }, { timeoutMs }),
     );
@@ -110,8 +115,8 @@ export class ScheduleCalls {
 
   /** Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the past means now. */
   async reschedule(id: ScheduledRecordId, deliverAtMs: number): Promise<RescheduleOutcome> {
-    const { topic, partition, offset } = withFields(id, ID_FIELDS);
-    const records = [{ topic, partition, offset, deliverAtMs }];
+    const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
+    const records = [{ topic, topicId, partition, offset, deliverAtMs }];
     return this.#change<RescheduleOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.RescheduleRecords, { records }, { timeoutMs }),
     );

@@ -19,6 +19,7 @@ export const cancelRecurringRecords = defineRequest({
       () => 0,
       ({ name }, destination) =>
         askSchedules(context, 'cancelRecurring', { destination, name }, { result: 'NOT_FOUND' }),
+      { result: 'NOT_FOUND' },
     );
     return { results };
   },

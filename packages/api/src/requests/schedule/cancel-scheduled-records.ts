@@ -24,6 +24,7 @@ export const cancelScheduledRecords = defineRequest({
         if (isFailure(offset)) return offset;
         return changeScheduled(context, 'cancel', { destination, offset, dueMs: 0 });
       },
+      { result: 'NOT_FOUND' },
     );
     return { results };
   },

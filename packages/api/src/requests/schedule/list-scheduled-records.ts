@@ -26,7 +26,10 @@ export const listScheduledRecords = defineRequest({
       context,
       partitions,
       (_wire, { lastStableOffset }) => lastStableOffset,
-      async (wire, destination): Promise<{ readonly records: readonly object[] } | Failure> => {
+      async (
+        wire,
+        destination,
+      ): Promise<{ readonly records: readonly object[]; readonly topicId?: string } | Failure> => {
         const fromOffset = Math.max(0, wire.fromOffset) as Offset;
         const request = { destination, fromOffset, maxCount };
         const listed = await askSchedules(context, 'list', request, { records: [] });
@@ -47,8 +50,9 @@ export const listScheduledRecords = defineRequest({
           // It was delivered in the meantime otherwise.
           if (found.isWaiting) records.push({ ...record, content: contentOf(found.payload) });
         }
-        return { records };
+        return { records, topicId: destination.topicId };
       },
+      { records: [] },
     );
     return { results } as ListScheduledRecordsResponse;
   },

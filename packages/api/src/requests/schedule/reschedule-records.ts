@@ -27,6 +27,7 @@ export const rescheduleRecords = defineRequest({
         if (isFailure(dueMs)) return dueMs;
         return changeScheduled(context, 'reschedule', { destination, offset, dueMs });
       },
+      { result: 'NOT_FOUND' },
     );
     return { results };
   },

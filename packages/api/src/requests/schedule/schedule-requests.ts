@@ -20,20 +20,31 @@ const MAX_ITEMS = 1_000;
 const TIMEOUT_MS = 10_000;
 const ACCEPTED_MS = 1_000;
 
-/** Calls `answer` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. */
+/**
+ * Calls `answer` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. `deleted` is the
+ * result for the ID of a topic that was deleted.
+ */
 export async function answerEach<Wire extends WirePartition, Fields extends object>(
-  { replicas, scheduleForwarder }: BrokerContext,
+  { metadata, replicas, scheduleForwarder }: BrokerContext,
   wires: readonly Wire[],
   endOf: (wire: Wire, partition: Partition) => number,
   answer: (wire: Wire, destination: Destination) => Promise<Fields | Failure>,
+  deleted?: Fields,
 ): Promise<(Answered & Partial<Fields>)[]> {
   if (wires.length > MAX_ITEMS) {
     throw new MalformedRequest(`the request has ${wires.length} entries, above the limit of ${MAX_ITEMS}`);
   }
+  let barrier: Promise<unknown> | undefined;
   const run = async (wire: Wire): Promise<Fields | Failure> => {
     const address = checkAddress(wire);
-    const partition = isFailure(address) ? address : replicas.findPartition(address);
-    if (isFailure(partition)) return partition;
+    if (isFailure(address)) return address;
+    const partition = replicas.findPartition(address);
+    if (isFailure(partition)) {
+      if (partition.error !== 'UNKNOWN_TOPIC_ID' || deleted === undefined) return partition;
+      // The topic may be newer than the metadata of this broker.
+      const isCurrent = !isFailure(await (barrier ??= metadata.readBarrier(TIMEOUT_MS)));
+      return isCurrent && metadata.image.topicById(address.topicId!) === undefined ? deleted : partition;
+    }
     const refused = partition.checkLeader(undefined);
     if (refused !== undefined) return refused;
     if (isInternalTopic(partition.topic)) {

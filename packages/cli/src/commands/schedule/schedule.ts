@@ -12,6 +12,7 @@ import { nameOf, selectPartitions } from '../../partition-selection.ts';
 interface Row {
   /** `TOPIC:PARTITION:OFFSET` or `TOPIC:PARTITION:NAME`. */
   readonly record: string;
+  readonly topicId?: string;
   readonly nextAtMs: number;
   readonly cron?: string;
   readonly timeZone?: string;
@@ -22,6 +23,10 @@ interface Row {
 interface Selected extends TopicPartition {
   readonly offset: number | undefined;
   readonly name: string;
+}
+
+interface TopicIdOption {
+  readonly topicId?: string;
 }
 
 const columns: readonly Column<Row>[] = [
@@ -67,6 +72,7 @@ export async function listSchedules(
 
 const waitingRow = (record: ScheduledRecord): Row => ({
   record: `${nameOf(record)}:${record.offset}`,
+  topicId: record.topicId,
   nextAtMs: record.deliverAtMs,
   sizeBytes: record.sizeBytes,
 });
@@ -75,8 +81,12 @@ const recurringRow = ({ name, cron, timeZone, nextAtMs, ...partition }: Recurrin
   ...{ record: `${nameOf(partition)}:${name}`, nextAtMs, cron, timeZone },
 });
 
-export async function showScheduled(context: CommandContext, [text]: readonly string[]): Promise<undefined> {
-  const { offset, ...partition } = waitingRecord(text!);
+export async function showScheduled(
+  context: CommandContext,
+  [text]: readonly string[],
+  { topicId }: TopicIdOption,
+): Promise<undefined> {
+  const { offset, ...partition } = { ...waitingRecord(text!), topicId };
   const options = { fromOffset: offset, maxCount: 1, includeContent: true };
   const [found] = await withAdmin(context.cluster, (admin) => admin.schedules.list(partition, options));
   if (found?.offset !== offset) throw notWaiting(text!);
@@ -85,6 +95,7 @@ export async function showScheduled(context: CommandContext, [text]: readonly st
     bytes === null ? null : Buffer.from(bytes).toString();
   const document = {
     record: text!,
+    topicId: found.topicId,
     nextAtMs: found.deliverAtMs,
     key: shown(key),
     value: shown(value),
@@ -93,6 +104,7 @@ export async function showScheduled(context: CommandContext, [text]: readonly st
   const fields = (): readonly string[] => [
     renderFields([
       ['record', text!],
+      ['topic ID', found.topicId],
       ['next', isoTime(found.deliverAtMs)],
       ['key', document.key ?? '-'],
       ['value', document.value ?? '-'],
@@ -106,12 +118,19 @@ export async function showScheduled(context: CommandContext, [text]: readonly st
 export async function cancelScheduled(
   context: CommandContext,
   texts: readonly string[],
+  { topicId }: TopicIdOption,
 ): Promise<number | undefined> {
   const records = texts.map(parseSelected);
+  if (topicId !== undefined && records.some(({ offset }) => offset === undefined)) {
+    throw usageFailure(
+      '--topic-id applies only to records with an offset',
+      'cancel recurring records without it',
+    );
+  }
   let missing = 0;
   await withAdmin(context.cluster, async (admin) => {
     for (const [at, record] of records.entries()) {
-      const outcome = await cancel(admin, record);
+      const outcome = await cancel(admin, record, topicId);
       if (outcome !== 'CANCELLED') missing += 1;
       context.io.stderr.write(`${texts[at]}: ${outcome}\n`);
     }
@@ -119,17 +138,21 @@ export async function cancelScheduled(
   return missing === 0 ? undefined : exitCodes.notFound;
 }
 
-const cancel = (admin: Admin, { offset, name, ...partition }: Selected): Promise<string> =>
+const cancel = (
+  admin: Admin,
+  { offset, name, ...partition }: Selected,
+  topicId: string | undefined,
+): Promise<string> =>
   offset === undefined
     ? admin.schedules.cancelRecurring(partition, name)
-    : admin.schedules.cancel({ ...partition, offset });
+    : admin.schedules.cancel({ ...partition, topicId, offset });
 
 export async function moveScheduled(
   context: CommandContext,
   [text]: readonly string[],
-  { at, delay }: { readonly at?: string; readonly delay?: number },
+  { at, delay, topicId }: TopicIdOption & { readonly at?: string; readonly delay?: number },
 ): Promise<undefined> {
-  const record = waitingRecord(text!);
+  const record = { ...waitingRecord(text!), topicId };
   const deliverAtMs = deliveryTime({ at, delay });
   if (deliverAtMs === undefined) throw usageFailure('the new time is missing', 'add --at or --delay');
   const outcome = await withAdmin(context.cluster, (admin) =>
