@@ -1,5 +1,6 @@
 import type { ListScheduledRecordsRequestOutput } from '@tidemark/messages';
 import { failure } from '@tidemark/core';
+import { BatchBuilder } from '@tidemark/record';
 import { encodePayload } from '@tidemark/schedule';
 import { expect } from 'chai';
 import type { BrokerContext, Call } from '@tidemark/api';
@@ -15,6 +16,14 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
     read: { isWaiting: true, dueMs: 1, payload },
     cancel: { result: 'NOT_FOUND' },
   };
+  const builder = new BatchBuilder({ capacityBytes: 100 });
+  builder.append(0, null, null);
+  const log = {
+    logStartOffset: 0,
+    logEndOffset: 1,
+    abortedTransactions: () => [],
+    read: () => ({ ok: true, parts: [builder.build()] }),
+  };
   let isInformed = false;
   const readBarrier = (): Promise<object> => {
     isInformed = true;
@@ -25,7 +34,8 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
     replicas: {
       findPartition: ({ topic, partition }: { readonly topic: string; readonly partition: number }) => ({
         ...{ topic, topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', index: partition, lastStableOffset: 1 },
-        ...{ highWatermark: 0, log: { logEndOffset: 1 } },
+        highWatermark: 0,
+        log,
         checkLeader: () => (isInformed && isReplaced ? failure('NOT_LEADER_OR_FOLLOWER') : undefined),
       }),
     },

@@ -1,8 +1,23 @@
 // A scheduled record is either rejected, or stays in the log until `__schedules` has it.
 
-import { encodeUtf8, failure, type Failure, type Offset, type PartitionIndex, type ProducerEpoch, type ProducerId } from '@tidemark/core';
+import {
+  encodeUtf8,
+  failure,
+  type Failure,
+  type Offset,
+  type PartitionIndex,
+  type ProducerEpoch,
+  type ProducerId,
+} from '@tidemark/core';
 import { BatchBuilder, type BuildOptions } from '@tidemark/record';
-import { ScheduleForwarder, type CallRequest, type Partition, type ProduceOutcome, type Schedules } from '@tidemark/runtime';
+import {
+  deliveryOutcome,
+  ScheduleForwarder,
+  type CallRequest,
+  type Partition,
+  type ProduceOutcome,
+  type Schedules,
+} from '@tidemark/runtime';
 import { expect } from 'chai';
 import { batch, codecs, ReplicaNode } from './replica-node.ts';
 
@@ -53,8 +68,10 @@ describe('a scheduled record', () => {
   afterEach(() => node.close());
 
   const partition = (): Partition => node.replicas.partition('t', 0 as PartitionIndex)!;
-  const outcomeOf = ({ failure: failed, receipt }: ProduceOutcome): string | number => failed?.error ?? receipt!.baseOffset;
-  const send = async (bytes: Uint8Array): Promise<string | number> => outcomeOf(await node.produce('t', bytes));
+  const outcomeOf = ({ failure: failed, receipt }: ProduceOutcome): string | number =>
+    failed?.error ?? receipt!.baseOffset;
+  const send = async (bytes: Uint8Array): Promise<string | number> =>
+    outcomeOf(await node.produce('t', bytes));
 
   /** `kinds` has an S for each scheduled record, and a dash for each other one. */
   function records(kinds: string, options: BuildOptions = {}): Uint8Array {
@@ -103,7 +120,10 @@ describe('a scheduled record', () => {
 
   it('is accepted up to the limit while __schedules is unavailable, and outlasts retention and a restart', async () => {
     node.coordinatorError = UNAVAILABLE;
-    expect([await send(records('SSS')), await send(records('S'))]).to.deep.equal([0, 'THROTTLING_QUOTA_EXCEEDED']);
+    expect([await send(records('SSS')), await send(records('S'))]).to.deep.equal([
+      0,
+      'THROTTLING_QUOTA_EXCEEDED',
+    ]);
     await node.clock.advance(400_000);
     await node.close();
     await node.open();
@@ -132,11 +152,24 @@ describe('a scheduled record', () => {
 
     it('is held, without delaying requests about earlier records', async () => {
       expect(node.replicas.floors.of(partition())?.offset).to.equal(1);
-      const accepted = (endOffset: number) => node.clock.settle(node.forwarder.accepted(partition(), endOffset as Offset, 100));
+      const accepted = (endOffset: number) =>
+        node.clock.settle(node.forwarder.accepted(partition(), endOffset as Offset, 100));
       expect(await accepted(partition().lastStableOffset)).to.equal(undefined);
       expect(await accepted(3)).to.include({ error: 'OFFSET_NOT_AVAILABLE' });
       await end(true);
       expect([node.waiting, node.replicas.floors.of(partition())]).to.deep.equal([[0, 2], undefined]);
+    });
+
+    it('is not called delivered after an abort, nor when the log can no longer tell', async () => {
+      await end(false);
+      const outcome = (offset: number) =>
+        node.clock.settle(deliveryOutcome(partition().log, offset as Offset));
+      expect([await outcome(0), await outcome(2)]).to.deep.equal([
+        { result: 'ALREADY_DELIVERED' },
+        { result: 'NOT_FOUND' },
+      ]);
+      await node.clock.advance(400_000);
+      expect(await outcome(2)).to.deep.equal({ result: 'NOT_WAITING' });
     });
 
     it('is released when the transaction is aborted', async () => {

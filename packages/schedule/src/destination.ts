@@ -39,7 +39,7 @@ export interface DestinationState {
   readonly destination: Destination;
   readonly waiting: WaitingRecords;
   readonly recurring: RecurringRecords;
-  /** Offsets of the last cancelled records, oldest first. */
+  /** Offsets of cancelled records, oldest first. See `cancellations.ts`. */
   readonly cancelled: Set<Offset>;
   progress: Progress;
   /** What `progress` says is being delivered. These records are not in `waiting`. A recurring record has offset -1. */

@@ -2,6 +2,7 @@
 // destination is written again, so that the response waits for it.
 
 import type { Offset } from '@tidemark/core';
+import { nextToForget, rememberedFrom } from './cancellations.ts';
 import { cancelRecurring, endOccurrence, removal, repeat } from './recurring-decision.ts';
 import {
   deliveringCount,
@@ -16,6 +17,7 @@ import {
 import type { ScheduleRecord } from './schedule-record.ts';
 import type {
   DeliveryId,
+  MissingResult,
   ScheduleRequest,
   ScheduleRequestOf,
   ScheduleResponseOf,
@@ -42,8 +44,6 @@ export interface ScheduleDecision<T extends ScheduleRequest['type'] = ScheduleRe
 const OK = { ok: true } as const;
 /** Maximum number of waiting records to remove in one write. */
 const MAX_FORGOTTEN = 1_000;
-/** Per destination. */
-const MAX_CANCELLED = 1_000;
 
 export function decide(
   state: ScheduleState,
@@ -147,10 +147,8 @@ function cancel(state: DestinationState, offset: Offset): ScheduleDecision<'canc
     return { records: [], response: { ok: true, result } };
   }
   const records: ScheduleRecord[] = [{ type: 'cancelled', destination, offset }];
-  const [oldest] = cancelled;
-  if (oldest !== undefined && cancelled.size >= MAX_CANCELLED) {
-    records.push({ type: 'removed', destination, offset: oldest });
-  }
+  const forgotten = nextToForget(cancelled);
+  if (forgotten !== undefined) records.push({ type: 'removed', destination, offset: forgotten });
   return { records: [...records, progressOf(state)], response: { ok: true, result: 'CANCELLED' } };
 }
 
@@ -169,8 +167,11 @@ function reschedule(
   return { records: [waitingNow, progressOf(state)], response: { ok: true, result: 'RESCHEDULED' } };
 }
 
-const missing = ({ progress }: DestinationState, offset: Offset): 'ALREADY_DELIVERED' | 'NOT_FOUND' =>
-  offset <= progress.accepted.offset ? 'ALREADY_DELIVERED' : 'NOT_FOUND';
+function missing({ progress, cancelled }: DestinationState, offset: Offset): MissingResult {
+  if (progress.delivering.includes(offset)) return 'ALREADY_DELIVERED';
+  if (offset < rememberedFrom(cancelled)) return 'NOT_WAITING';
+  return offset <= progress.accepted.offset ? 'ALREADY_DELIVERED' : 'NOT_FOUND';
+}
 
 function isCurrent({ progress }: DestinationState, { producerEpoch, baseSequence }: DeliveryId): boolean {
   const count = deliveringCount(progress);

@@ -55,13 +55,16 @@ interface Requests {
   readonly restartSequence: { readonly destination: Destination } & DeliveryId;
 }
 
+/** For a record that does not wait and is not known to be cancelled. NOT_WAITING: it was either delivered or cancelled. */
+export type MissingResult = 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING';
+
 interface Responses {
   readonly useProducer: { readonly ok: true };
   readonly accept: { readonly ok: true; readonly accepted: SourcePosition; readonly waitingCount: number };
-  readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND' };
+  readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | MissingResult };
   readonly reschedule: {
     readonly ok: true;
-    readonly result: 'RESCHEDULED' | 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND';
+    readonly result: 'RESCHEDULED' | 'CANCELLED' | MissingResult;
   };
   readonly repeat: { readonly ok: true; readonly dueMs: TimestampMs };
   readonly cancelRecurring: { readonly ok: true; readonly result: 'CANCELLED' | 'NOT_FOUND' };

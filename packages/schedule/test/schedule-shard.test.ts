@@ -88,6 +88,32 @@ describe('scheduled records', () => {
       expect(schedules.failedOver().cancel(5)).to.equal('CANCELLED');
     });
 
+    it('and are never called delivered when their cancellation is forgotten', () => {
+      const before = new Schedules();
+      const offsets = Array.from({ length: 2_100 }, (_, at) => 10 + at);
+      before.accept(
+        record(1, 10),
+        record(2, 99),
+        ...offsets.map((offset) => record(offset, 99)),
+        record(5_000, 10),
+      );
+      before.pass(10);
+      // The highest offset is the oldest cancellation, and the lowest one is the latest.
+      for (const offset of [2_109, ...offsets, 2]) before.cancel(offset);
+      before.compact();
+      const after = before.failedOver();
+      expect([2_109, 2_108, 2].map((offset) => after.cancel(offset))).to.deep.equal([
+        'CANCELLED',
+        'CANCELLED',
+        'CANCELLED',
+      ]);
+      expect([1, 10, 5_000].map((offset) => after.cancel(offset))).to.deep.equal([
+        'NOT_WAITING',
+        'NOT_WAITING',
+        'ALREADY_DELIVERED',
+      ]);
+    });
+
     it('but not while the delivery is on its way', () => {
       const schedules = new Schedules();
       schedules.accept(record(4, 10));

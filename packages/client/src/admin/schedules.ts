@@ -44,8 +44,12 @@ export interface ScheduledRecordId extends TopicPartition {
   readonly offset: number;
 }
 
-/** ALREADY_DELIVERED is also the result for records that had no schedule. */
-export type CancelOutcome = 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND';
+/**
+ * - ALREADY_DELIVERED: also for records that had no schedule.
+ * - NOT_FOUND: there is no such record, its transaction was aborted, or its topic was deleted.
+ * - NOT_WAITING: the record does not wait, and the broker no longer knows whether it was delivered.
+ */
+export type CancelOutcome = 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING';
 /** CANCELLED: the record had been cancelled before, and stays so. */
 export type RescheduleOutcome = 'RESCHEDULED' | CancelOutcome;
 
@@ -104,7 +108,7 @@ export class ScheduleCalls {
     }));
   }
 
-  /** Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result. */
+  /** Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result, or NOT_WAITING much later. */
   async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
     const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
     const records = [{ topic, topicId, partition, offset }];

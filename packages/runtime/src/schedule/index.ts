@@ -1,4 +1,5 @@
 export { ScheduleCoordinator, type ScheduleCoordinatorOptions } from './schedule-coordinator.ts';
+export { deliveryOutcome } from './delivery-outcome.ts';
 export { ScheduleForwarder } from './schedule-forwarder.ts';
 export { Schedules } from './schedules.ts';
 export type { CallAnswer, CallRequest, ScheduleCall } from './schedule-messages.ts';

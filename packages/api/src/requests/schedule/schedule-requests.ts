@@ -3,7 +3,13 @@
 
 import { failure, isFailure, isInternalTopic, type Failure, type Offset } from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
-import type { CallAnswer, CallRequest, Partition, ScheduleCall } from '@tidemark/runtime';
+import {
+  deliveryOutcome,
+  type CallAnswer,
+  type CallRequest,
+  type Partition,
+  type ScheduleCall,
+} from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import { checkAddress, type WirePartition } from '../partitions.ts';
 
@@ -19,6 +25,8 @@ interface Answered {
 const MAX_ITEMS = 1_000;
 const TIMEOUT_MS = 10_000;
 const ACCEPTED_MS = 1_000;
+/** With these results, the coordinator only knows that the record does not wait and was not cancelled. */
+const MISSING = ['NOT_FOUND', 'ALREADY_DELIVERED'];
 
 /**
  * Calls `answer` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. `deleted` is the
@@ -76,7 +84,7 @@ export async function changeScheduled(
   const ask = (): Promise<CallAnswer<'cancel'> | Failure> =>
     askSchedules(context, call, request, { result: 'NOT_FOUND' });
   const first = await ask();
-  if (isFailure(first) || first.result !== 'NOT_FOUND') return first;
+  if (isFailure(first) || !MISSING.includes(first.result)) return first;
   // If there is a new leader that this broker has not heard of, the record can still be on its way from there to the coordinator.
   const confirmed = await context.metadata.readBarrier(TIMEOUT_MS);
   if (isFailure(confirmed)) return confirmed;
@@ -87,9 +95,8 @@ export async function changeScheduled(
     (await context.scheduleForwarder.accepted(partition, (request.offset + 1) as Offset, ACCEPTED_MS));
   if (refused !== undefined) return refused;
   const answer = await ask();
-  if (isFailure(answer) || answer.result !== 'NOT_FOUND') return answer;
-  // The coordinator does not know which other records the partition has, and a new leader learns its high watermark later.
-  return request.offset < partition.log.logEndOffset ? { result: 'ALREADY_DELIVERED' } : answer;
+  if (isFailure(answer) || !MISSING.includes(answer.result)) return answer;
+  return deliveryOutcome(partition.log, request.offset);
 }
 
 /** Asks the coordinator, with retries. `none` is the answer if no record was ever scheduled. */
