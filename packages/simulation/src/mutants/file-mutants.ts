@@ -8,8 +8,9 @@ export const fileMutants: readonly Mutant[] = [
     file: 'log/dist/transaction/aborted-search.js',
     find: 'aborted.reset(found);',
     replace: 'aborted.reset([]);',
-    expected: ['aborted-record-visible', 'copied-twice'],
-    clients: 'copies',
+    expected: ['aborted-record-visible'],
+    profile: 'outages',
+    seeds: 30,
   },
   {
     name: 'a lost log start offset counts as 0',

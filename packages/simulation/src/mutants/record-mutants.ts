@@ -129,6 +129,7 @@ export const recordMutants: readonly Mutant[] = [
     replace: 'return this.isActive;',
     // Deleted records may return as well.
     expected: [...LOSS, 'deleted-record-back'],
+    profile: 'records',
   },
   {
     name: 'a follower that is ahead of the leader is not truncated',
