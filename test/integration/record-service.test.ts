@@ -209,6 +209,24 @@ describe('RecordService', function () {
       expect(worker.errors).to.deep.equal([]);
     });
 
+    it('counts a lost connection only for the record that causes it', async () => {
+      await write('a', 'poison', 'b');
+      const first = member({ shared: true });
+      first.acknowledge((await first.take(3)).slice(0, 1));
+      await first.until(() => first.acknowledged.length === 1);
+      first.stream.cancel();
+      const second = member({ shared: true });
+      expect((await second.take(1))[0]).to.include({ offset: 1, deliveryCount: 1 });
+      second.stream.cancel();
+      const last = member({ shared: true });
+      for (const expected of [{ offset: 1, deliveryCount: 2 }, { offset: 2, deliveryCount: 1 }]) {
+        const records = await last.take(1);
+        expect(records[0]).to.include(expected);
+        last.acknowledge(records);
+      }
+      await last.leave();
+    });
+
     it('gives the records of a client that has left or lost its connection to others', async () => {
       await write('a');
       const leaving = member({ shared: true });

@@ -83,10 +83,10 @@ describe('share groups over gRPC', () => {
     // This record waits for an hour.
     expect(await acknowledge('a', [one(1, 'FAIL', { retryDelayMs: 3_600_000 })])).to.equal('ok');
     expect(await fetch('a')).to.equal('');
-    // The member still holds records 2 and 5.
+    // The member still holds records 2 and 5, and has got both together with others.
     expect(await acknowledge('a', [], { leaving: true })).to.equal('ok');
-    expect(await fetch('a', { maxRecords: 1, exact: true })).to.equal('2-2 #2');
-    expect(await fetch('a')).to.equal('5-5 #2');
+    expect(await fetch('a', { maxRecords: 1, exact: true })).to.equal('2-2 #1');
+    expect(await fetch('a')).to.equal('5-5 #1');
   });
 
   it('answer the requests of a stream when they are done, and end them with the stream', async () => {
@@ -103,7 +103,7 @@ describe('share groups over gRPC', () => {
     const delivered = await stream.next();
     expect(delivered).to.deep.include({ correlationId: 1, acknowledge: null });
     expect(delivered!.fetch!.results[0]!.acquired).to.deep.equal([
-      { firstOffset: 6, lastOffset: 6, deliveryCount: 1 },
+      { firstOffset: 6, lastOffset: 6, deliveryCount: 1, start: 'SHARE_START_RULE_UNSPECIFIED' },
     ]);
     const acknowledgements = [one(6, 'ACCEPT')];
     stream.send({

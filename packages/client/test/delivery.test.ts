@@ -19,6 +19,7 @@ function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: nu
     },
     ...{ brokerId: 1, batches, deserializers: { key: stringDeserializer, value: stringDeserializer } },
     acquired: acquired.map(([firstOffset, lastOffset]) => ({ firstOffset, lastOffset, deliveryCount: 2 })),
+    start: 'SHARE_START_RULE_REPORT',
     onGap: (records) => gaps.push(range(records)),
     onCorrupt: (records, error) => corrupt.push(`${range(records)} ${error.error}`),
   });

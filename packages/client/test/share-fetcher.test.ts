@@ -51,6 +51,7 @@ class Scene {
       ...{ deserializers: {} as Options['deserializers'], onNews: () => undefined },
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
+      forwardsJobs: false,
     });
     this.fetcher.assign(
       'me',

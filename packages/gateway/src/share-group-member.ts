@@ -28,6 +28,7 @@ export class ShareGroupMember implements GroupMember {
       ...connection,
       ...{ groupId, topics, onError: tell },
       maxProcessingMs: processingMs,
+      forwardsJobs: true,
       onLate: (job, error) => outbox.error(error, [this.#jobs.get(job)!]),
       config: {
         'client.id': caller.clientId,
@@ -64,7 +65,7 @@ export class ShareGroupMember implements GroupMember {
     this.#leaving.abort();
     this.#options.credit.close();
     await this.#delivering;
-    // If the connection has failed, the record may be the cause, so the delivery counts.
+    // If the connection has failed, one of the records may be the cause, so they become suspects.
     if (isRegular) for (const job of this.#open.values()) this.#end(job, job.release(), false);
     await this.#queue.close({ timeoutMs: LEAVE_TIMEOUT_MS });
     await Promise.all(this.#storing);

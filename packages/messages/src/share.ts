@@ -24,6 +24,7 @@ export interface AcquiredRecordsAnswer {
   readonly lastOffset: number;
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  readonly start?: 'report' | 'confirm' | 'alone' | undefined;
 }
 
 /** `parts` contains whole batches. Only the records in `acquired` are for the member. */

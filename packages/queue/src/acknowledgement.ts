@@ -10,9 +10,10 @@ import { ACQUIRED, AVAILABLE, BLOCKED, type RecordStates, type Run } from './rec
  * - `release`: the record was not handled. The delivery does not count, and others can get it at once.
  * - `reject`: the record cannot be handled, and is not delivered again.
  * - `renew`: the member needs more time.
+ * - `start`: the member begins to process the record. From now on, the delivery counts even if the lock is lost.
  * - `gap`: the batch has no record with this offset.
  */
-export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'gap';
+export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
 
 export interface Acknowledgement extends OffsetRange {
   /** One type for all records, or one for each. */
@@ -83,7 +84,7 @@ function notHeld(
   if (first <= lastOffset && first < states.start) return late(first);
   for (let at = first; at <= lastOffset;) {
     const run = states.runAt(at, lastOffset);
-    if ((run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0) {
+    if ((run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.marks === 0) {
       return failure('INVALID_REQUEST', `record ${at} was not delivered`);
     }
     if (run.state !== ACQUIRED || !isHeld(run) || (deliveryCount ?? run.count) !== run.count) return late(at);

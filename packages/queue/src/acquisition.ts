@@ -1,18 +1,28 @@
 // Chooses the records of a delivery. Batches are delivered as a whole, as on Kafka, so that clients can acknowledge them as a range. A batch
 // that keeps failing is delivered in smaller and smaller parts, and at last record by record, so that one bad record does not exhaust the
-// deliveries of its neighbors.
+// deliveries of its neighbors. A member that does not report when it starts a record gets suspects one by one.
 
-import { ACQUIRED, AVAILABLE, type RecordStates, type Run } from './record-states.ts';
+import { ACQUIRED, AVAILABLE, SUSPECT, type RecordStates, type Run } from './record-states.ts';
 
 export interface OffsetRange {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
 
+/**
+ * When a member acknowledges a record with `start`.
+ * - `report`: at any time after it has started the record. A record that is soon finished needs no report.
+ * - `confirm`: before it starts the record, and it waits for the response. The record is a suspect.
+ * - `alone`: the same, and it processes only one such record at a time. The suspect has failed repeatedly, or has its last attempt.
+ */
+export type StartRule = 'report' | 'confirm' | 'alone';
+
 /** Records that were delivered to a member. */
 export interface AcquiredRange extends OffsetRange {
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  /** Undefined for members that do not report starts. Their suspects are `alone`: the response must contain nothing else. */
+  readonly start?: StartRule | undefined;
 }
 
 export interface DeliverableBatch extends OffsetRange {
@@ -32,6 +42,10 @@ export interface ReadRecords {
   readonly maxRecords: number;
   /** True: never more than `maxRecords`, even if that divides a batch (`share.acquire.mode=record_limit`). */
   readonly isExact: boolean;
+  /** The member follows the `StartRule` of its records. */
+  readonly reportsStarts?: boolean;
+  /** The response contains records of other partitions already. */
+  readonly hasOthers?: boolean;
 }
 
 export interface AcquisitionEffects {
@@ -46,6 +60,9 @@ export interface AcquisitionLimits {
   readonly deliveryLimit: number;
   readonly maxLocks: number;
 }
+
+/** From this delivery on, suspects are processed alone. Earlier, a single crash would make a member process all its long jobs one by one. */
+const ALONE_FROM = 3;
 
 /** `isWanted` leaves available records for later deliveries. */
 export function acquire(
@@ -75,14 +92,17 @@ export function acquire(
         effects.exhausted(run);
         continue;
       }
-      const part = partSize(run.count, limits.deliveryLimit, lastOffset + 1 - firstOffset);
+      const start = startRule(run, limits, read);
+      const isSingle = start === 'alone' && read.reportsStarts !== true;
+      if (isSingle && read.hasOthers === true) return acquired;
+      const part = isSingle ? 1 : partSize(run.count, limits.deliveryLimit, lastOffset + 1 - firstOffset);
       const isPart = part !== Infinity;
       // Delivered alone, with the next request.
       if (isPart && acquired.length > 0) return acquired;
       const size = Math.min(run.last + 1 - run.first, part, read.isExact ? left : Infinity);
       const taken = { ...run, last: run.first + size - 1 };
       effects.lock(taken);
-      append(acquired, taken);
+      append(acquired, taken, start);
       left -= size;
       if (isPart || (read.isExact && left <= 0)) return acquired;
     }
@@ -91,8 +111,20 @@ export function acquire(
   return acquired;
 }
 
-const wasDelivered = (states: RecordStates, offset: number): boolean =>
-  offset >= states.start && offset < states.end && states.runAt(offset, offset).count > 0;
+function wasDelivered(states: RecordStates, offset: number): boolean {
+  if (offset < states.start || offset >= states.end) return false;
+  const { count, marks } = states.runAt(offset, offset);
+  return count > 0 || marks > 0;
+}
+
+function startRule(
+  { count, marks }: Run,
+  { deliveryLimit }: AcquisitionLimits,
+  { reportsStarts = false }: ReadRecords,
+): StartRule | undefined {
+  if ((marks & SUSPECT) === 0) return reportsStarts ? 'report' : undefined;
+  return reportsStarts && count + 1 < Math.min(ALONE_FROM, deliveryLimit) ? 'confirm' : 'alone';
+}
 
 /** The first records of an available run, as far as they are all wanted or all not. */
 function evenPart(run: Run, isWanted: ((offset: number) => boolean) | undefined): Run {
@@ -111,10 +143,11 @@ function partSize(count: number, deliveryLimit: number, batchSize: number): numb
   return Math.max(1, Math.floor(batchSize / 2 ** (count - half + 1)));
 }
 
-function append(acquired: AcquiredRange[], { first, last, count }: Run): void {
+function append(acquired: AcquiredRange[], { first, last, count }: Run, start: StartRule | undefined): void {
   const deliveryCount = count + 1;
   const previous = acquired.at(-1);
-  if (previous?.lastOffset === first - 1 && previous.deliveryCount === deliveryCount) {
+  if (previous?.lastOffset === first - 1 && previous.deliveryCount === deliveryCount && previous.start === start) {
     acquired[acquired.length - 1] = { ...previous, lastOffset: last };
-  } else acquired.push({ firstOffset: first, lastOffset: last, deliveryCount });
+  } else if (start === undefined) acquired.push({ firstOffset: first, lastOffset: last, deliveryCount });
+  else acquired.push({ firstOffset: first, lastOffset: last, deliveryCount, start });
 }

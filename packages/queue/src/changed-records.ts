@@ -56,7 +56,8 @@ export class ChangedRecords {
       at = Math.max(at, first);
       while (at <= last && at < end) {
         for (const run of this.#inspection.storedRuns(at, last)) {
-          append(batches, this.#stored(run, time));
+          const batch = this.#stored(run, time);
+          append(batches, run.marks === 0 ? batch : { ...batch, marks: run.marks });
           at = run.last + 1;
         }
       }

@@ -1,12 +1,17 @@
 export type { AcknowledgeType, Acknowledgement } from './acknowledgement.ts';
-export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords } from './acquisition.ts';
+export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords, StartRule } from './acquisition.ts';
 export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './inspection.ts';
 export type { KeyedRecords } from './key-order.ts';
 export type { PrioritizedRecords } from './prioritized-records.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
-export { SharePartition, type SharePartitionSettings, type SharePartitionStatus } from './share-partition.ts';
+export {
+  SharePartition,
+  type Departure,
+  type SharePartitionSettings,
+  type SharePartitionStatus,
+} from './share-partition.ts';
 export {
   deathCauses,
   mergeBatches,

@@ -27,7 +27,7 @@ export function joinRuns(
       const state = highestOpen < 0 ? ACKNOWLEDGED : AVAILABLE;
       const isMixed = highestOpen >= 0 && lowestAcknowledged < Infinity;
       const acknowledgedPriority = isMixed ? highestOpen + 1 : undefined;
-      runs.push({ first: from, last: offset - 1, state, count: 0, hold: 0, acknowledgedPriority });
+      runs.push({ first: from, last: offset - 1, state, count: 0, hold: 0, marks: 0, acknowledgedPriority });
     }
     from = offset;
     highestOpen = -1;
@@ -36,7 +36,7 @@ export function joinRuns(
   for (let at = first; at <= last;) {
     const run = states.runAt(at, last);
     at = run.last + 1;
-    const isOpen = (run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0;
+    const isOpen = (run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.marks === 0;
     if (!isOpen && run.state !== ACKNOWLEDGED) {
       endBefore(run.first);
       runs.push(run);

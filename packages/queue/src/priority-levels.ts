@@ -175,6 +175,7 @@ export class PriorityLevels {
       runs.length === 1 &&
       only?.state === AVAILABLE &&
       only.count === 0 &&
+      only.marks === 0 &&
       only.acknowledgedPriority === undefined;
     const batches = isUntouched ? 0 : runs.length;
     this.#batches += batches - block.batches;

@@ -25,6 +25,13 @@ export type RecordState = 0 | 1 | 2 | 3 | 4 | 5 | 6;
 
 export const isFinished = (state: RecordState): boolean => state === ACKNOWLEDGED || state === ARCHIVED;
 
+/** Mark of a record whose lock was lost, until an attempt ends with a result. It may be the one that crashes its members. */
+export const SUSPECT = 1;
+/** Mark of a locked record that its member may only have fetched ahead. The delivery does not count if the lock is lost. */
+export const UNSTARTED = 2;
+/** The marks are kept in the bits above the count. */
+const COUNT_BITS = 14;
+
 /** Neighboring records with the same state. */
 export interface Run {
   readonly first: number;
@@ -34,6 +41,8 @@ export interface Run {
   readonly count: number;
   /** The hold that the records belong to, or 0. See `Holds`. */
   readonly hold: number;
+  /** `SUSPECT` and `UNSTARTED`. 0 for finished records. */
+  readonly marks: number;
 }
 
 const BLOCK = 1024;
@@ -44,7 +53,7 @@ interface Block {
   holds: Uint32Array;
   available: number;
   finished: number;
-  /** Number of records with a count or a hold. */
+  /** Number of records with a count, a mark or a hold. */
   delivered: number;
   /** Number of runs. Undefined after a change. */
   runs: number | undefined;
@@ -165,17 +174,19 @@ export class RecordStates {
     const hold = holds[from]!;
     let at = from + 1;
     while (at <= to && states[at] === state && counts[at] === count && holds[at] === hold) at++;
-    return { first, last: first + at - 1 - from, state, count, hold };
+    const marks = count >> COUNT_BITS;
+    return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
   }
 
   /** Changes all records of a run that `runAt` has returned, or of a part of it. */
-  change({ first, last, state: before }: Run, state: RecordState, count: number, hold = 0): void {
+  change(run: Run, state: RecordState, count: number, hold = 0, marks = run.marks): void {
+    const { first, last, state: before } = run;
     invariant(!isFinished(before), 'a finished record does not change', { first, last });
     const index = blockOf(first);
     const block = this.#block(first);
     const from = first % BLOCK;
     const size = last + 1 - first;
-    fill(block, from, size, { state, count, hold });
+    fill(block, from, size, { state, count: isFinished(state) ? 0 : count + (marks << COUNT_BITS), hold });
     this.#recount(index);
     this.#recount(index + 1);
     this.#totals[before]! -= size;
@@ -288,7 +299,7 @@ function fill(
   block: Block,
   from: number,
   size: number,
-  { state, count, hold }: Omit<Run, 'first' | 'last'>,
+  { state, count, hold }: Pick<Run, 'count' | 'hold' | 'state'>,
 ): void {
   block.runs = undefined;
   if (block.states[from] !== state) {

@@ -17,6 +17,8 @@ import {
   DEAD,
   isFinished,
   RecordStates,
+  SUSPECT,
+  UNSTARTED,
   WAITING,
   type Run,
 } from './record-states.ts';
@@ -61,6 +63,13 @@ export interface SharePartitionStatus {
   readonly blocked: number;
   readonly dead: number;
 }
+
+/**
+ * How a member has gone.
+ * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
+ * - `closed`: it has given up its records, and all these deliveries count, as on Kafka.
+ */
+export type Departure = 'lost' | 'closed';
 
 /** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
 const FRONT_RECORDS = 1_024;
@@ -210,13 +219,17 @@ export class SharePartition {
       {
         lock: (run) => {
           hold ??= this.#holds.lock(member, time.nowMs + lockMs);
-          this.#hold(run, hold, run.count + 1);
+          this.#hold(run, hold, run.count + 1, run.marks | UNSTARTED);
         },
         exhausted: (run) => this.#die(run, 'deliveries exhausted'),
         absent: (first, last) => this.#skip(first, last),
       },
       this.#isStateFull ? undefined : this.#inspection.isWanted,
     );
+    const [only] = acquired;
+    const isSingle = acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
+    // Such a member is taken to start a record if it gets no other one.
+    if (isSingle && read.reportsStarts !== true) this.#start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
     this.#advance();
     return acquired;
   }
@@ -241,7 +254,7 @@ export class SharePartition {
     let renewed: Hold | undefined;
     const renew = (run: Run): void => {
       renewed ??= this.#holds.lock(member, time.nowMs + this.settings.lockMs);
-      this.#hold(run, renewed, run.count);
+      this.#hold(run, renewed, run.count, run.marks);
     };
     for (const acknowledgement of sorted) this.#apply(acknowledgement, time, renew);
     this.#advance();
@@ -260,15 +273,15 @@ export class SharePartition {
   }
 
   /** The member has gone. Others can get its records at once. */
-  memberGone(member: string): void {
-    for (const hold of this.#holds.ofMember(member)) this.#end(hold);
+  memberGone(member: string, departure: Departure): void {
+    for (const hold of this.#holds.ofMember(member)) this.#end(hold, departure);
     this.#advance();
   }
 
   /** Ends expired locks and delays, and gives up expired records. */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
     for (let hold = this.#holds.takeDue(nowMs); hold !== undefined; hold = this.#holds.takeDue(nowMs)) {
-      this.#end(hold);
+      this.#end(hold, 'lost');
     }
     this.#expire(nowMs);
     this.#advance();
@@ -353,6 +366,7 @@ export class SharePartition {
 
   #restore(batch: ShareState['batches'][number], time: ShardTime): void {
     const { firstOffset, lastOffset, state, deliveryCount, hold, death } = batch;
+    const marks = (batch.marks ?? 0) & (SUSPECT | UNSTARTED);
     const waitMs = leftMs(hold, time);
     this.#states.extendTo(lastOffset + 1);
     if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
@@ -360,17 +374,17 @@ export class SharePartition {
       if (death !== undefined) this.#die({ ...run, count: deliveryCount }, death);
       else if (state !== 'available') {
         this.#states.change(run, state === 'archived' ? ARCHIVED : ACKNOWLEDGED, 0);
-      } else if (waitMs > 0) {
+      } else if (waitMs > 0 || hold?.member !== undefined) {
         const { member } = hold!;
         const deadlineMs = time.nowMs + waitMs;
         const held =
           member === undefined ? this.#holds.retry(deadlineMs) : this.#holds.lock(member, deadlineMs);
-        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id);
+        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
         this.#holds.add(held, run.first, run.last);
       } else if (deliveryCount >= this.settings.deliveryLimit) {
-        // The lock of the last delivery has expired.
+        // The limit is lower than before.
         this.#die({ ...run, count: deliveryCount }, 'deliveries exhausted');
-      } else this.#states.change(run, AVAILABLE, deliveryCount);
+      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & SUSPECT);
     });
   }
 
@@ -385,6 +399,7 @@ export class SharePartition {
         else if (type === 'gap') this.#finish(run, ARCHIVED);
         else if (type === 'reject') this.#die(run, 'rejected', reason);
         else if (type === 'renew') renew(run);
+        else if (type === 'start') this.#start(run);
         else if (type === 'release') this.#release(run);
         else this.#fail(run, retryDelayMs ?? this.settings.retryDelayMs(run.count), time.nowMs, reason);
       });
@@ -423,13 +438,14 @@ export class SharePartition {
   }
 
   /** The deadline of a hold has passed, or its member has gone. */
-  #end({ id, ranges }: Hold): void {
+  #end({ id, ranges }: Hold, departure: Departure): void {
     for (let at = 0; at < ranges.length; at += 2) {
       this.#eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
-        const isExhausted = run.count >= this.settings.deliveryLimit;
-        if (isExhausted) this.#die(run, 'deliveries exhausted');
-        else this.#move(run, AVAILABLE, run.count);
+        const isLost = run.state === ACQUIRED && departure === 'lost';
+        const count = isLost && (run.marks & UNSTARTED) !== 0 ? run.count - 1 : run.count;
+        if (count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted');
+        else this.#move(run, AVAILABLE, count, 0, isLost ? SUSPECT : run.marks & SUSPECT);
         // Otherwise, the next leader would keep the lock.
         if (run.state === ACQUIRED) this.#changed.add(run);
       });
@@ -450,13 +466,18 @@ export class SharePartition {
   }
 
   #release(run: Run): void {
-    this.#move(run, AVAILABLE, run.count - 1);
+    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & SUSPECT);
     this.#changed.add(run);
   }
 
-  #hold(run: Run, hold: Hold, count: number): void {
+  #start(run: Run): void {
+    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & SUSPECT);
+    this.#changed.add(run);
+  }
+
+  #hold(run: Run, hold: Hold, count: number, marks: number): void {
     this.#holds.add(hold, run.first, run.last);
-    this.#move(run, ACQUIRED, count, hold.id);
+    this.#move(run, ACQUIRED, count, hold.id, marks);
     this.#changed.add(run);
   }
 
@@ -475,8 +496,8 @@ export class SharePartition {
     this.#changed.add(run);
   }
 
-  #move(run: Run, state: Run['state'], count: number, hold = 0): void {
-    this.#states.change(run, state, count, hold);
+  #move(run: Run, state: Run['state'], count: number, hold = 0, marks = 0): void {
+    this.#states.change(run, state, count, hold, marks);
     if (run.state === ACQUIRED || run.state === WAITING) {
       this.#holds.leave(run.hold, run.last + 1 - run.first);
     }

@@ -20,6 +20,8 @@ interface ModelRecord {
   count: number;
   member: string | undefined;
   untilMs: number;
+  /** The current delivery counts if the lock is lost. */
+  isStarted?: boolean;
   /** The record was locked when the filter changed. */
   isExempt: boolean;
   isInspected: boolean;
@@ -30,7 +32,7 @@ interface ModelRecord {
 }
 
 const MEMBERS = ['a', 'b', 'c'];
-const TYPES: readonly AcknowledgeType[] = ['accept', 'fail', 'release', 'reject', 'renew', 'gap'];
+const TYPES: readonly AcknowledgeType[] = ['accept', 'fail', 'release', 'reject', 'renew', 'start', 'gap'];
 
 export class ShareModel {
   readonly counts = {
@@ -142,7 +144,8 @@ export class ShareModel {
     this.#inspect(endOffset);
     const maxRecords = 1 + this.#prng.below(60);
     const isExact = this.#prng.below(2) === 0;
-    const read = { firstOffset, endOffset, batches, maxRecords, isExact };
+    const reportsStarts = member !== 'c';
+    const read = { firstOffset, endOffset, batches, maxRecords, isExact, reportsStarts };
     const acquired = partition.acquire(member, read, this.#time);
     this.#expire();
     this.#enterWindow();
@@ -160,6 +163,7 @@ export class ShareModel {
         Object.assign(record, {
           ...{ state: 'locked', count: deliveryCount, member },
           untilMs: this.#nowMs + this.#settings.lockMs,
+          isStarted: !reportsStarts && acquired.length === 1 && first === lastOffset,
         });
       }
     }
@@ -250,6 +254,7 @@ export class ShareModel {
     else if (type === 'gap') record.state = 'archived';
     else if (type === 'reject') this.#die(record);
     else if (type === 'renew') record.untilMs = this.#nowMs + this.#settings.lockMs;
+    else if (type === 'start') record.isStarted = true;
     else if (type === 'release') Object.assign(record, { state: 'available', count: count - 1 });
     else if (count >= this.#settings.deliveryLimit) this.#die(record);
     else {
@@ -265,6 +270,7 @@ export class ShareModel {
   }
 
   #unlock(record: ModelRecord): void {
+    if (record.state === 'locked' && record.isStarted !== true) record.count -= 1;
     if (record.state === 'locked' && record.count >= this.#settings.deliveryLimit) this.#die(record);
     else record.state = 'available';
   }
@@ -280,7 +286,7 @@ export class ShareModel {
   }
 
   #leave(member: string): void {
-    this.#partition.memberGone(member);
+    this.#partition.memberGone(member, 'lost');
     for (const [, record] of this.#heldBy(member)) this.#unlock(record);
   }
 

@@ -44,7 +44,10 @@ export class Scene {
   }
 
   /** Fetches as a member, and returns what it got, such as `0-9 #1`. */
-  fetch(member: string, { maxRecords = 500, isExact = false, batches = 1 } = {}): string {
+  fetch(
+    member: string,
+    { maxRecords = 500, isExact = false, batches = 1, reportsStarts = false, hasOthers = false } = {},
+  ): string {
     const firstOffset = this.partition.nextOffset;
     if (firstOffset === undefined) return 'limit';
     const size = this.#batchSize;
@@ -56,7 +59,7 @@ export class Scene {
     return textOf(
       this.partition.acquire(
         member,
-        { firstOffset, endOffset, batches: read, maxRecords, isExact },
+        { firstOffset, endOffset, batches: read, maxRecords, isExact, reportsStarts, hasOthers },
         this.time,
       ),
     );

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { SUSPECT } from '../src/record-states.ts';
 import { Scene } from './scene.ts';
 
 describe('a share partition', () => {
@@ -49,10 +50,10 @@ describe('a share partition', () => {
     const scene = new Scene();
     scene.fetch('a');
     scene.pass(29_999);
-    expect(scene.partition.status.locked).equal(10);
+    expect(scene.say('a', 'start', 0, 9)).equal('ok');
     scene.pass(1);
     expect(scene.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
-    expect(scene.fetch('b')).equal('0-9 #2');
+    expect(scene.fetch('b', { reportsStarts: true })).equal('0-9 #2');
     expect(scene.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
     expect(scene.say('b', 'accept', 0, 9)).equal('ok');
     // Kafka reports no error for this one.
@@ -65,7 +66,7 @@ describe('a share partition', () => {
     scene.pass(20_000);
     expect(scene.say('a', 'renew', 0, 4)).equal('ok');
     scene.pass(10_000);
-    expect(scene.fetch('b')).equal('5-9 #2');
+    expect(scene.fetch('b', { reportsStarts: true })).equal('5-9 #1');
     scene.pass(19_999);
     expect(scene.say('a', 'accept', 0, 4)).equal('ok');
   });
@@ -81,7 +82,7 @@ describe('a share partition', () => {
     const scene = new Scene();
     scene.fetch('a');
     scene.fetch('b');
-    scene.partition.memberGone('a');
+    scene.partition.memberGone('a', 'closed');
     expect(scene.fetch('c')).equal('0-9 #2');
     expect(scene.say('b', 'accept', 10, 19)).equal('ok');
   });
@@ -226,8 +227,9 @@ describe('a share partition', () => {
   it('does not take back a later delivery to the same member', () => {
     const scene = new Scene();
     scene.fetch('a');
+    scene.say('a', 'start', 0, 9);
     scene.partition.tick({ nowMs: scene.partition.nextDeadlineMs });
-    expect(scene.fetch('a')).equal('0-9 #2');
+    expect(scene.fetch('a', { reportsStarts: true })).equal('0-9 #2');
     scene.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
     expect(scene.partition.status.locked).equal(10);
   });
@@ -235,6 +237,7 @@ describe('a share partition', () => {
   it('stores deliveries and locks, so that another leader continues with them', () => {
     const scene = new Scene({ retryDelayMs: () => 1_000 });
     scene.fetch('a');
+    scene.say('a', 'start', 0, 9);
     scene.say('a', 'accept', 2, 3);
     scene.say('a', 'fail', 9);
     const stored = scene.partition.takeChanges(scene.time);
@@ -259,7 +262,7 @@ describe('a share partition', () => {
     next.pass(1_000);
     expect(next.fetch('b')).equal('9-9 #2');
     next.pass(29_000);
-    expect(next.fetch('b')).equal('4-8 #2');
+    expect(next.fetch('b', { reportsStarts: true })).equal('4-8 #2');
   });
 
   it('does not extend a retry delay if the clock of the next leader is behind', () => {
@@ -279,7 +282,7 @@ describe('a share partition', () => {
     scene.pass(30_000);
     const stored = scene.partition.takeChanges(scene.time);
     expect(stored?.batches).deep.equal([
-      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 1 },
+      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 0, marks: SUSPECT },
     ]);
   });
 });

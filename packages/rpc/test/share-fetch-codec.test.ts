@@ -7,7 +7,9 @@ describe('share fetch codec', () => {
   it('writes what proto-loader reads, with the parts of the log joined', () => {
     const answer = { topic: 'orders', topicId: 'id', partition: 3 };
     const currentLeader = { leaderId: 2, leaderEpoch: 9 };
-    const acquired = [{ firstOffset: 2 ** 40, lastOffset: 2 ** 40 + 1, deliveryCount: 2 }];
+    const acquired = [
+      { firstOffset: 2 ** 40, lastOffset: 2 ** 40 + 1, deliveryCount: 2, start: 'alone' as const },
+    ];
     const encoded = encodeShareFetchResponse({
       results: [
         { ...answer, acquired, parts: [Buffer.from('ab'), Buffer.from('c')], sizeBytes: 3 },
@@ -21,7 +23,8 @@ describe('share fetch codec', () => {
     const decoded = responseDeserialize(encoded.toBuffer());
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
     expect(decoded.results[0]).to.deep.equal({
-      ...{ ...answer, acquired, batches: Buffer.from('abc'), error: null, currentLeader: null },
+      ...{ ...answer, batches: Buffer.from('abc'), error: null, currentLeader: null },
+      acquired: [{ ...acquired[0], start: 'SHARE_START_RULE_ALONE' }],
     });
     expect(decoded.results[1]).to.deep.include({ acquired: [], currentLeader });
     expect(decoded.results[1]!.error).to.include({ name: 'NOT_LEADER_OR_FOLLOWER', message: 'moved' });
@@ -41,7 +44,10 @@ describe('share fetch codec', () => {
     const fetched = read({ correlationId: 2 ** 40, fetch: { results: [result], waitedMs: 3 } });
     expect(fetched).to.deep.include({ correlationId: 2 ** 40, acknowledge: null });
     expect(fetched.fetch).to.deep.include({ error: null, waitedMs: 3 });
-    expect(fetched.fetch!.results[0]).to.deep.include({ acquired, batches: Buffer.from('ab') });
+    expect(fetched.fetch!.results[0]).to.deep.include({
+      acquired: [{ ...acquired[0], start: 'SHARE_START_RULE_UNSPECIFIED' }],
+      batches: Buffer.from('ab'),
+    });
     const error = errorDetail('INVALID_RECORD_STATE', 'late');
     const stored = read({
       correlationId: 1,

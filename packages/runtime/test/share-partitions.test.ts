@@ -101,7 +101,7 @@ describe('the leader of a partition with a share group', () => {
     node.store(false);
     const taking = node.take('x');
     await node.clock.advance(10);
-    node.shares.memberGone('g', 'x');
+    node.shares.memberGone('g', 'x', 'closed');
     node.store(true);
     await node.clock.advance(1_000);
     expect([taking.text, await node.took('y')]).deep.equal(['', '0-1 #2, 2-2 #1']);
@@ -110,6 +110,7 @@ describe('the leader of a partition with a share group', () => {
   it('counts the attempts before a crash, after which the members keep their records', async () => {
     expect(await node.took('x')).equal('0-2 #1');
     expect(await node.accept('x', 1)).equal('ok');
+    expect(await node.say('x', 'start', 2)).equal('ok');
     await node.restart();
     expect(await node.took('y')).equal('');
     expect(await node.accept('x', 0)).equal('ok');
@@ -126,7 +127,7 @@ describe('the leader of a partition with a share group', () => {
 
   it('does not keep the locks of members that have left before a crash', async () => {
     expect(await node.took('x')).equal('0-2 #1');
-    node.shares.memberGone('g', 'x');
+    node.shares.memberGone('g', 'x', 'closed');
     await node.clock.advance(10);
     await node.restart();
     expect(await node.took('y')).equal('0-2 #2');
@@ -138,7 +139,7 @@ describe('the leader of a partition with a share group', () => {
     await node.clock.advance(29_800);
     expect(taking.text).equal(undefined);
     await node.clock.advance(200);
-    expect(taking.text).equal('0-2 #2');
+    expect(taking.text).equal('0-0 #1');
   });
 
   it('wakes one member for each record that arrives', async () => {
@@ -195,7 +196,7 @@ describe('the leader of a partition with a share group', () => {
     await node.clock.advance(1_000);
     expect(await node.accept('x', 0)).equal('ok');
     await node.clock.advance(30_000);
-    expect(await node.took('y')).equal('1-2 #2');
+    expect(await node.took('y')).equal('1-1 #1');
   });
 
   it('delivers finished records again to a group that asks for them, and keeps the locks of others', async () => {
@@ -325,7 +326,7 @@ describe('the leader of a partition with a share group', () => {
   it('notices new offsets when the next member fetches, although there is nothing to store', async () => {
     await node.took('x');
     expect(await node.accept('x', 0, 2)).equal('ok');
-    node.shares.memberGone('g', 'x');
+    node.shares.memberGone('g', 'x', 'closed');
     await node.initialize(1, 2);
     expect(await node.took('y')).equal('FENCED_STATE_EPOCH');
     expect(await node.took('y')).equal('1-2 #1');

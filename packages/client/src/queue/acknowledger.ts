@@ -13,7 +13,7 @@ import type { QueueSettings } from '../settings/queue-settings.ts';
 import { nameOfLocked, type LockedRecords } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
-export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'gap';
+export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
 
 export interface FailureDetails {
   readonly retryDelayMs?: number | undefined;
@@ -82,6 +82,7 @@ export class Acknowledger {
     type: AcknowledgeType,
     details: FailureDetails = {},
   ): Promise<TidemarkError | undefined> {
+    if (type !== 'renew' && type !== 'start') records.hasResult = true;
     return new Promise((resolve) => {
       this.#openCount += 1;
       const settle = (error?: TidemarkError): void => {

@@ -2,7 +2,7 @@
 import { nodeCodecs } from '@tidemark/compression';
 import { TidemarkError } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
-import type { AcquiredRecordsOutput } from '@tidemark/rpc';
+import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/rpc';
 import { ConsumerRecord, type RecordDeserializers } from '../consumer/consumer-record.ts';
 import { nameOfLocked, type LockedRecords, type RecordLock } from './locked-records.ts';
 
@@ -11,7 +11,8 @@ export interface DeliveryOptions<K, V> {
   /** The broker that has locked them. */
   readonly brokerId: number;
   /** In offset order. `batches` can contain other records in between. */
-  readonly acquired: readonly AcquiredRecordsOutput[];
+  readonly acquired: readonly Omit<AcquiredRecordsOutput, 'start'>[];
+  readonly start: ShareStartRuleOutput;
   readonly batches: Uint8Array;
   readonly deserializers: RecordDeserializers<K, V>;
   /** The log has no records with these offsets. */
@@ -28,6 +29,7 @@ export interface DeliveredRecord<K, V> {
 export class Delivery<K, V> {
   readonly brokerId: number;
   readonly sizeBytes: number;
+  readonly start: ShareStartRuleOutput;
   readonly #options: DeliveryOptions<K, V>;
   /** Index of the range in `acquired` with the next record to read. */
   #at = 0;
@@ -39,6 +41,7 @@ export class Delivery<K, V> {
   constructor(options: DeliveryOptions<K, V>) {
     this.#options = options;
     this.brokerId = options.brokerId;
+    this.start = options.start;
     this.sizeBytes = options.batches.length;
     this.#next = options.acquired[0]?.firstOffset ?? Infinity;
     for (const { firstOffset, lastOffset } of options.acquired)
@@ -69,7 +72,7 @@ export class Delivery<K, V> {
       this.#advanceTo(offset + 1);
       return {
         record: new ConsumerRecord(locked.topic, locked.partition, cursor, deserializers),
-        locked: { ...locked, deliveryCount, firstOffset: offset, lastOffset: offset },
+        locked: { ...locked, deliveryCount, firstOffset: offset, lastOffset: offset, hasResult: false },
       };
     }
     const { failure } = cursor;

@@ -19,6 +19,8 @@ export interface LockedRecords extends RecordLock {
   readonly lastOffset: number;
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  /** Set when an acknowledgement that ends the lock is made. */
+  hasResult?: boolean;
 }
 
 /** For example `orders-3@17`. */

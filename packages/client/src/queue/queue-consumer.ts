@@ -39,6 +39,11 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * job. Default: emits a process warning.
    */
   readonly onError?: ((error: unknown, job?: Job<K, V>) => void) | undefined;
+  /**
+   * Set this if the application passes jobs on to a buffer or another process, so that taking a job does not mean starting it. After a crash, it
+   * gets the suspects one at a time. Default: false.
+   */
+  readonly forwardsJobs?: boolean | undefined;
 }
 
 export interface QueueCloseOptions {
@@ -87,6 +92,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       acknowledger: this.#acknowledger,
       deserializers: deserializersOf(options),
       inProgress: () => this.#inProgress,
+      forwardsJobs: options.forwardsJobs ?? false,
       onNews: () => this.#wake(),
       onError: this.#onError,
     });

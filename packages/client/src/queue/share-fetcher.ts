@@ -15,6 +15,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import type { RecordLock } from './locked-records.ts';
 import { Delivery, type DeliveredRecord } from './delivery.ts';
 import type { ShareCalls } from './share-calls.ts';
+import { StartReports } from './start-reports.ts';
 
 export interface ShareFetcherOptions<K, V> {
   readonly settings: QueueSettings;
@@ -26,6 +27,8 @@ export interface ShareFetcherOptions<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
   /** Number of records that the application has taken, but not acknowledged yet. */
   readonly inProgress: () => number;
+  /** See `StartReportsOptions`. */
+  readonly forwardsJobs: boolean;
   readonly onNews: () => void;
   /** Called once for each error of a partition that cannot be retried, and for unreadable records. */
   readonly onError: (error: TidemarkError) => void;
@@ -44,6 +47,7 @@ const PASSING: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 'RESOURCE_NO
 export class ShareFetcher<K, V> {
   readonly #options: ShareFetcherOptions<K, V>;
   readonly #deliveries = new Set<Delivery<K, V>>();
+  readonly #starts: StartReports<K, V>;
   /** The long polls, by broker. */
   readonly #polls = new Map<number, Promise<void>>();
   /** Partitions with an error, and when to ask for them again. */
@@ -65,13 +69,17 @@ export class ShareFetcher<K, V> {
 
   constructor(options: ShareFetcherOptions<K, V>) {
     this.#options = options;
+    this.#starts = new StartReports(options);
     this.#stopListening = options.metadata.onChange(() => this.#poll());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
   /** Replaces the partitions to read. Records of an earlier member are dropped. */
   assign(memberId: string, partitions: readonly TopicPartition[]): void {
-    if (memberId !== this.#memberId) this.#deliveries.clear();
+    if (memberId !== this.#memberId) {
+      this.#deliveries.clear();
+      this.#starts.flush();
+    }
     this.#memberId = memberId;
     this.#partitions = partitions;
     this.#poll();
@@ -81,28 +89,34 @@ export class ShareFetcher<K, V> {
   take(): DeliveredRecord<K, V> | undefined {
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
-    const nowMs = this.#options.clock.monotonicMs();
-    let taken: DeliveredRecord<K, V> | undefined;
-    for (const delivery of this.#deliveries) {
-      // The application has blocked the event loop, so that the timer is late.
-      if (delivery.staleAtMs <= nowMs) this.#giveBack(delivery);
-      taken = delivery.next();
-      if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
-      if (taken !== undefined) break;
-    }
+    const taken = this.#starts.takeConfirmed() ?? (this.#starts.isConfirming ? undefined : this.#next());
     // With an exact limit, the record that was taken needs its place until the job has ended.
     if (taken !== undefined && this.#options.settings.isExact) return taken;
     if (wasPaused || (this.#polls.size < this.#leaderCount && this.#isLow())) this.#poll();
     return taken;
   }
 
+  #next(): DeliveredRecord<K, V> | undefined {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const delivery of this.#deliveries) {
+      // The application has blocked the event loop, so that the timer is late.
+      if (delivery.staleAtMs <= nowMs) this.#giveBack(delivery);
+      if (this.#starts.isBlocked(delivery.start)) continue;
+      const next = delivery.next();
+      if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
+      if (next !== undefined) return this.#starts.begin(next, delivery.start);
+    }
+    return undefined;
+  }
+
   /** A job is acknowledged or lost. With an exact limit, there may be room for another record. */
   jobEnded(): void {
+    this.#starts.jobEnded();
     if (this.#options.settings.isExact && this.#polls.size < this.#leaderCount) this.#poll();
   }
 
   get #recordCount(): number {
-    let records = 0;
+    let records = this.#starts.recordCount;
     for (const { recordCount } of this.#deliveries) records += recordCount;
     return records;
   }
@@ -116,6 +130,7 @@ export class ShareFetcher<K, V> {
     this.#closing.abort();
     this.#stopListening();
     this.#timer.cancel();
+    this.#starts.flush();
     // An aborted request could leave records locked that the broker has just sent.
     const { clock, settings } = this.#options;
     await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_ANSWER_MS);
@@ -194,7 +209,15 @@ export class ShareFetcher<K, V> {
     const named = partitions.map(({ topic, partition }) => {
       return { topic, topicId: metadata.topic(topic)?.id ?? '', partition };
     });
-    const request = { groupId, memberId, partitions: named, maxWaitMs, exact, ...wanted };
+    const request = {
+      groupId,
+      memberId,
+      partitions: named,
+      maxWaitMs,
+      exact,
+      reportsStarts: true,
+      ...wanted,
+    };
     try {
       const timeoutMs = maxWaitMs + requestTimeoutMs;
       const sentMs = clock.monotonicMs();
@@ -232,24 +255,34 @@ export class ShareFetcher<K, V> {
     this.#toldErrors.delete(name);
     if (acquired.length === 0 || lock.memberId !== this.#memberId) return;
     const locked = { topic, topicId, partition, ...lock };
-    const delivery = new Delivery<K, V>({
-      ...{ locked, brokerId, acquired, batches, deserializers },
-      onGap: (records) => void acknowledger.send(records, 'gap'),
-      onCorrupt: (records, corrupt) => {
-        void acknowledger.send(records, 'fail');
-        onError(corrupt);
-      },
-    });
-    // Another broker was faster. Other consumers get these records at once.
-    const isSurplus =
-      settings.isExact && this.#recordCount + delivery.recordCount > settings.maxRecords - inProgress();
-    if (isSurplus) {
-      this.#giveBack(delivery);
-      return;
+    // Suspects may have to wait while the other records are taken.
+    const deliveries = [...new Set(acquired.map(({ start }) => start))].map(
+      (start) =>
+        new Delivery<K, V>({
+          locked,
+          brokerId,
+          acquired: acquired.filter((range) => range.start === start),
+          start,
+          batches,
+          deserializers,
+          onGap: (records) => void acknowledger.send(records, 'gap'),
+          onCorrupt: (records, corrupt) => {
+            void acknowledger.send(records, 'fail');
+            onError(corrupt);
+          },
+        }),
+    );
+    for (const delivery of deliveries) {
+      // Another broker was faster. Other consumers get these records at once.
+      const isSurplus =
+        settings.isExact && this.#recordCount + delivery.recordCount > settings.maxRecords - inProgress();
+      if (isSurplus) this.#giveBack(delivery);
+      else {
+        this.#deliveries.add(delivery);
+        this.#timer.setAt(delivery.staleAtMs);
+        onNews();
+      }
     }
-    this.#deliveries.add(delivery);
-    this.#timer.setAt(delivery.staleAtMs);
-    onNews();
   }
 
   #tick(): void {
@@ -257,8 +290,8 @@ export class ShareFetcher<K, V> {
     for (const delivery of [...this.#deliveries]) {
       if (delivery.staleAtMs > nowMs) this.#timer.setAt(delivery.staleAtMs);
       else {
-        // Others may have time for these records.
-        this.#isPaused = true;
+        // Others may have time for these records. The application may well be waiting for a job if they are blocked.
+        this.#isPaused ||= !this.#starts.isBlocked(delivery.start);
         this.#giveBack(delivery);
       }
     }

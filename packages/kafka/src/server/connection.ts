@@ -433,7 +433,7 @@ export class Connection implements Received {
     this.#producer?.close();
     const { context, shareSessions } = this.#options;
     for (const { groupId, memberId } of shareSessions.closed(this)) {
-      context.sharePartitions.memberGone(groupId, memberId);
+      context.sharePartitions.memberGone(groupId, memberId, 'lost');
     }
     for (const listener of this.#endListeners) listener();
     this.#endListeners.clear();

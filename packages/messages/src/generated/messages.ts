@@ -53,12 +53,14 @@ export interface AcquiredRecords {
   'firstOffset'?: (number);
   'lastOffset'?: (number);
   'deliveryCount'?: (number);
+  'start'?: (ShareStartRule);
 }
 
 export interface AcquiredRecordsOutput {
   'firstOffset': (number);
   'lastOffset': (number);
   'deliveryCount': (number);
+  'start': (ShareStartRuleOutput);
 }
 
 export interface AddOffsetsToTxnRequest {
@@ -3509,6 +3511,7 @@ export const ShareAcknowledgeType = {
   SHARE_ACKNOWLEDGE_TYPE_REJECT: 'SHARE_ACKNOWLEDGE_TYPE_REJECT',
   SHARE_ACKNOWLEDGE_TYPE_RENEW: 'SHARE_ACKNOWLEDGE_TYPE_RENEW',
   SHARE_ACKNOWLEDGE_TYPE_GAP: 'SHARE_ACKNOWLEDGE_TYPE_GAP',
+  SHARE_ACKNOWLEDGE_TYPE_START: 'SHARE_ACKNOWLEDGE_TYPE_START',
 } as const;
 
 export type ShareAcknowledgeType =
@@ -3526,6 +3529,8 @@ export type ShareAcknowledgeType =
   | 5
   | 'SHARE_ACKNOWLEDGE_TYPE_GAP'
   | 6
+  | 'SHARE_ACKNOWLEDGE_TYPE_START'
+  | 7
 
 export type ShareAcknowledgeTypeOutput = typeof ShareAcknowledgeType[keyof typeof ShareAcknowledgeType]
 
@@ -3622,6 +3627,7 @@ export interface ShareFetchRequest {
   'endsFormerLocks'?: (boolean);
   'withMarkers'?: (boolean);
   'minBytes'?: (number);
+  'reportsStarts'?: (boolean);
 }
 
 export interface ShareFetchRequestOutput {
@@ -3635,6 +3641,7 @@ export interface ShareFetchRequestOutput {
   'endsFormerLocks': (boolean);
   'withMarkers': (boolean);
   'minBytes': (number);
+  'reportsStarts': (boolean);
 }
 
 export interface ShareFetchResponse {
@@ -3823,6 +3830,25 @@ export interface ShareRedeliverResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (ShareAcknowledgeResultOutput)[];
 }
+
+export const ShareStartRule = {
+  SHARE_START_RULE_UNSPECIFIED: 'SHARE_START_RULE_UNSPECIFIED',
+  SHARE_START_RULE_REPORT: 'SHARE_START_RULE_REPORT',
+  SHARE_START_RULE_CONFIRM: 'SHARE_START_RULE_CONFIRM',
+  SHARE_START_RULE_ALONE: 'SHARE_START_RULE_ALONE',
+} as const;
+
+export type ShareStartRule =
+  | 'SHARE_START_RULE_UNSPECIFIED'
+  | 0
+  | 'SHARE_START_RULE_REPORT'
+  | 1
+  | 'SHARE_START_RULE_CONFIRM'
+  | 2
+  | 'SHARE_START_RULE_ALONE'
+  | 3
+
+export type ShareStartRuleOutput = typeof ShareStartRule[keyof typeof ShareStartRule]
 
 export interface ShareStreamRequest {
   'correlationId'?: (number);

@@ -66,6 +66,7 @@ const COMPLETE_COUNT = 0;
 const HOLD = 10_000;
 const DEATH = 10_001;
 const ACKNOWLEDGED_PRIORITY = 10_002;
+const MARKS = 10_003;
 
 export function encodeShareStateRecord({ id, type, value }: ShareStateRecord): EncodedRecord {
   const key = new KafkaWriter();
@@ -102,7 +103,7 @@ function encodeValue(value: ShareSnapshot | ShareUpdate): Uint8Array {
 
 type Tagged = readonly (readonly [number, Uint8Array])[];
 
-function batchTags({ hold, death, acknowledgedPriority }: StateBatch): Tagged {
+function batchTags({ hold, death, acknowledgedPriority, marks }: StateBatch): Tagged {
   const tags: (readonly [number, Uint8Array])[] = [];
   if (hold !== undefined) {
     const write = (tag: KafkaWriter): void => {
@@ -116,6 +117,7 @@ function batchTags({ hold, death, acknowledgedPriority }: StateBatch): Tagged {
   if (acknowledgedPriority !== undefined) {
     tags.push([ACKNOWLEDGED_PRIORITY, field((tag) => tag.int8(acknowledgedPriority))]);
   }
+  if (marks !== undefined) tags.push([MARKS, field((tag) => tag.int8(marks))]);
   return tags;
 }
 
@@ -181,12 +183,14 @@ function decodeRest(reader: KafkaReader): Pick<StoredState, 'batches' | 'complet
     const hold = tags.get(HOLD);
     const death = tags.get(DEATH);
     const priority = tags.get(ACKNOWLEDGED_PRIORITY);
+    const marks = tags.get(MARKS);
     return {
       ...{ firstOffset, lastOffset, state, deliveryCount },
       ...(hold && { hold: holdOf(new KafkaReader(hold)) }),
       // A cause of a later version is still a reason for a dead letter.
       ...(death && { death: deathCauses[new KafkaReader(death).int8()] ?? 'rejected' }),
       ...(priority && { acknowledgedPriority: new KafkaReader(priority).int8() }),
+      ...(marks && { marks: new KafkaReader(marks).int8() }),
     };
   });
   const completeCount = reader.taggedFields().get(COMPLETE_COUNT);

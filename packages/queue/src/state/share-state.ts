@@ -32,6 +32,8 @@ export interface StateBatch {
    * record in a backlog would need a batch of its own.
    */
   readonly acknowledgedPriority?: number | undefined;
+  /** Only for available records: `SUSPECT` and `UNSTARTED`. A version that ignores them counts every delivery. */
+  readonly marks?: number | undefined;
 }
 
 export interface ShareState {
@@ -86,6 +88,7 @@ export function append(batches: StateBatch[], batch: StateBatch, startOffset = 0
     last.hold?.timestampMs === batch.hold?.timestampMs &&
     last.hold?.member === batch.hold?.member &&
     last.death === batch.death &&
+    last.marks === batch.marks &&
     last.acknowledgedPriority === batch.acknowledgedPriority;
   if (isSame) batches[batches.length - 1] = { ...last, lastOffset: batch.lastOffset };
   else batches.push(firstOffset === batch.firstOffset ? batch : { ...batch, firstOffset });

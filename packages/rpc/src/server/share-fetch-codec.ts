@@ -10,6 +10,9 @@ import type {
 import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 import { writeError, writeLeaderHint } from './produce-codec.ts';
 
+/** The numbers of `ShareStartRule`. */
+const START_RULES = { report: 1, confirm: 2, alone: 3 } as const;
+
 export function encodeShareFetchResponse(response: ShareFetchResponseAnswer): GatheredMessage {
   const writer = new MessageWriter(64);
   writeFetchResponse(writer, response);
@@ -57,11 +60,12 @@ function resultOf(result: ShareAcknowledgeAnswer): MessageWriter {
 
 function writeRecords(writer: MessageWriter, result: ShareFetchAnswer): void {
   const nested = resultOf(result);
-  for (const { firstOffset, lastOffset, deliveryCount } of result.acquired) {
+  for (const { firstOffset, lastOffset, deliveryCount, start } of result.acquired) {
     const acquired = new MessageWriter(24);
     acquired.int(1, firstOffset);
     acquired.int(2, lastOffset);
     acquired.int(3, deliveryCount);
+    if (start !== undefined) acquired.int(4, START_RULES[start]);
     nested.message(6, acquired);
   }
   if (result.sizeBytes > 0) nested.bytesOf(7, result.parts, result.sizeBytes);

@@ -27,8 +27,9 @@ function lostRecords(
   logEndOffset: number,
 ): ShareStateChange | undefined {
   const firstOffset = Math.min(startOffset, logEndOffset);
-  const lost = batches.filter(({ lastOffset, state, deliveryCount, acknowledgedPriority }) => {
-    const wasDelivered = state !== 'available' || deliveryCount > 0 || acknowledgedPriority !== undefined;
+  const lost = batches.filter(({ lastOffset, state, deliveryCount, acknowledgedPriority, marks }) => {
+    const wasDelivered =
+      state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks) !== undefined;
     return lastOffset >= logEndOffset && wasDelivered;
   });
   if (lost.length === 0 && startOffset <= logEndOffset) return undefined;

@@ -125,11 +125,13 @@ export class ShareFetchPath {
       const partition = partitions[at]!;
       if (!partition.hasNews(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
-      const result = await partition.deliver(member, { ...wish, maxBytes, maxRecords });
+      const hasOthers = maxRecords < wish.maxRecords;
+      const result = await partition.deliver(member, { ...wish, maxBytes, maxRecords, hasOthers });
       // Deliveries from several partitions are stored at the same time.
       results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
       if (isFailure(result)) continue;
       leftBytes -= result.sizeBytes;
+      if (wish.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
     }
     const answer = await Promise.all(results);

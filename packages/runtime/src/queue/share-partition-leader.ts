@@ -18,6 +18,7 @@ import {
   SharePartition,
   type Acknowledgement,
   type AcquiredRange,
+  type Departure,
   type RecordDescription,
   type SharePartitionId,
   type SharePartitionSettings,
@@ -62,6 +63,8 @@ export interface DeliveryWish {
   /** See `ReadRecords`. */
   readonly maxRecords: number;
   readonly isExact: boolean;
+  readonly reportsStarts?: boolean;
+  readonly hasOthers?: boolean;
   /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
   readonly endsFormerLocks: boolean;
   /** The member gets transaction markers, too, unless the group inspects its records. */
@@ -273,14 +276,14 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
-  memberGone(member: string): void {
+  memberGone(member: string, departure: Departure): void {
     this.#members.delete(member);
     for (const [delivery, receiver] of this.#unconfirmed) {
       if (receiver !== member) continue;
       this.#unconfirmed.delete(delivery);
       this.#records!.takeBack(member, delivery.acquired);
     }
-    this.#records?.memberGone(member);
+    this.#records?.memberGone(member, departure);
     this.#unlocked();
   }
 
@@ -392,7 +395,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
       const failed = await this.#inTime((resolve) => void checked.then(resolve));
       if (failed !== undefined) return failed;
-      if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member);
+      if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member, 'closed');
       this.#members.add(member);
     }
     const failed = this.#ended;

@@ -3,7 +3,7 @@
 // Contract: call `follow` before the replica manager opens its partitions.
 
 import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
-import type { Acknowledgement, SharePartitionStatus } from '@tidemark/queue';
+import type { Acknowledgement, Departure, SharePartitionStatus } from '@tidemark/queue';
 import type { LeadershipListener, Partition } from '../partition.ts';
 import { PeriodicTask } from '../periodic-task.ts';
 import type { LeadingReplica } from '../replica/leading-replica.ts';
@@ -157,8 +157,8 @@ export class SharePartitions implements LeadershipListener {
   }
 
   /** The member has gone. Others get its records at once. */
-  memberGone(groupId: string, member: string): void {
-    for (const { groups } of this.#led.values()) groups.get(groupId)?.memberGone(member);
+  memberGone(groupId: string, member: string, departure: Departure): void {
+    for (const { groups } of this.#led.values()) groups.get(groupId)?.memberGone(member, departure);
   }
 
   /** Number of records by state, over all partitions and groups. */

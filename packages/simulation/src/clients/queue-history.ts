@@ -1,5 +1,5 @@
 // Checks what brokers tell the members of a share group, in the order in which the responses are sent: a record is locked for one member at a
-// time, its deliveries are counted, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
+// time, exactly those deliveries are counted that were started, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
 // their order. Every record must be accepted, or have a dead letter.
 //
 // Contract: the topic is never deleted, so a partition and an offset identify a record.
@@ -25,10 +25,13 @@ interface Lock {
 
 interface Job {
   readonly name: string;
-  /** Number of deliveries by their delivery count. */
-  readonly deliveries: number[];
-  /** Requests to release the record. Each can undo one delivery. */
-  releases: number;
+  deliveries: number;
+  /** The highest delivery count with which a member has reported a start or a failure. */
+  attempts: number;
+  /** The last attempt that a broker has confirmed, and when. */
+  counted: { readonly deliveryCount: number; readonly atMs: number } | undefined;
+  /** The delivery counts with which members have released the record. Such a delivery may not count although it was started. */
+  readonly released: Set<number>;
   lock: Lock | undefined;
   /** When a broker confirmed that the record is accepted or rejected. */
   finishedMs: number | undefined;
@@ -64,6 +67,9 @@ const REFUSED: ReadonlySet<string> = new Set([
   'INVALID_REQUEST',
   'UNKNOWN_MEMBER_ID',
 ]);
+
+/** The member has started the record. */
+const ATTEMPTS: ReadonlySet<AcknowledgeType> = new Set(['SHARE_ACKNOWLEDGE_TYPE_START', 'SHARE_ACKNOWLEDGE_TYPE_FAIL']);
 
 export class QueueHistory implements RequestObserver {
   readonly #options: QueueHistoryOptions;
@@ -115,6 +121,7 @@ export class QueueHistory implements RequestObserver {
     if (expected !== undefined && value !== expected) {
       this.#options.report('wrong-dead-letter', `${job.name} is ${expected}, its dead letter ${value}`);
     }
+    if (!job.isRejected) this.#checkStarted(job, this.#options.deliveryLimit);
     this.#checkDead(job);
   }
 
@@ -131,7 +138,7 @@ export class QueueHistory implements RequestObserver {
         return `a dead letter of ${job.name}, which ${job.overtaken.by} has overtaken`;
       if (job.isAccepted || job.acceptances > 0) continue;
       const state = job.isRejected ? 'rejected' : 'not accepted';
-      return `job ${value} at ${job.name}: ${state}, ${sum(job.deliveries)} deliveries, no dead letter`;
+      return `job ${value} at ${job.name}: ${state}, ${job.deliveries} deliveries, no dead letter`;
     }
     return undefined;
   }
@@ -141,7 +148,7 @@ export class QueueHistory implements RequestObserver {
     let job = this.#jobs.get(name);
     if (job === undefined) {
       job = {
-        ...{ name, deliveries: [], releases: 0, lock: undefined, finishedMs: undefined },
+        ...{ name, deliveries: 0, attempts: 0, counted: undefined, released: new Set<number>(), lock: undefined, finishedMs: undefined },
         ...{
           isAccepted: false,
           acceptances: 0,
@@ -179,7 +186,7 @@ export class QueueHistory implements RequestObserver {
 
   #checkDelivery(job: Job, { memberId, deliveryCount: count }: Lock, askedMs: number): void {
     const { report, nowMs, deliveryLimit } = this.#options;
-    const { lock, deliveries, finishedMs, releases, name } = job;
+    const { lock, counted, finishedMs, released, name } = job;
     if (lock !== undefined && nowMs() < lock.untilMs) {
       const leftMs = Math.floor(lock.untilMs - nowMs());
       report('record-locked-twice', `${name} for ${memberId}: ${lock.memberId} has it for ${leftMs} ms`);
@@ -187,19 +194,22 @@ export class QueueHistory implements RequestObserver {
     if (finishedMs !== undefined && finishedMs < askedMs) {
       report('finished-record-delivered', `${name} for ${memberId}, finished at ${finishedMs} ms`);
     }
-    deliveries[count] = (deliveries[count] ?? 0) + 1;
-    if (sum(deliveries.slice(0, count + 1)) > count + releases || count > deliveryLimit) {
-      const counts = deliveries.flatMap((times, at) => Array<number>(times).fill(at));
-      report(
-        'delivery-not-counted',
-        `${name} has the delivery counts ${counts.join(', ')}, limit ${deliveryLimit}`,
-      );
+    job.deliveries += 1;
+    const isForgotten = counted !== undefined && counted.atMs < askedMs && count <= counted.deliveryCount && !released.has(count);
+    if (isForgotten || count > deliveryLimit) {
+      const before = `${counted?.deliveryCount ?? 0} attempts, limit ${deliveryLimit}`;
+      report('delivery-not-counted', `${name} has the delivery count ${count} after ${before}`);
     }
+    this.#checkStarted(job, count - 1);
+  }
+
+  #checkStarted({ name, attempts }: Job, used: number): void {
+    if (used > attempts) this.#options.report('attempt-not-started', `${name} has used ${used} attempts, but ${attempts} were started`);
   }
 
   /**
-   * Earlier records with the same key must be finished. Responses do not show whether the deliveries of one are exhausted: each leader that fails
-   * after it has stored a delivery uses one up without a response. So `#checkOrder` and `missing` decide later.
+   * Earlier records with the same key must be finished. Responses do not show whether the deliveries of one are exhausted, because its last lock
+   * may have expired. So `#checkOrder` and `missing` decide later.
    */
   #overtake(partition: number, offset: number, job: Job): void {
     const { isOrdered, keyOf, nowMs } = this.#options;
@@ -221,8 +231,9 @@ export class QueueHistory implements RequestObserver {
   #asked({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
     this.#each(partitions, (job, type, deliveryCount) => {
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') return;
-      if (holds(job.lock, memberId, deliveryCount)) job.lock = undefined;
-      if (type === 'SHARE_ACKNOWLEDGE_TYPE_RELEASE') job.releases += 1;
+      if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount)) job.lock = undefined;
+      if (type === 'SHARE_ACKNOWLEDGE_TYPE_RELEASE') job.released.add(deliveryCount);
+      if (ATTEMPTS.has(type)) job.attempts = Math.max(job.attempts, deliveryCount);
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_REJECT') job.isRejected = true;
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT') job.acceptances += 1;
     });
@@ -248,6 +259,9 @@ export class QueueHistory implements RequestObserver {
         this.#checkOrder(job, askedMs);
         if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW' && holds(job.lock, memberId, deliveryCount)) {
           job.lock.untilMs = askedMs + lockDurationMs * FAST;
+        }
+        if (ATTEMPTS.has(type) && deliveryCount > (job.counted?.deliveryCount ?? 0)) {
+          job.counted = { deliveryCount, atMs: this.#options.nowMs() };
         }
         if (isAccepted) job.isAccepted = true;
         if (isAccepted || type === 'SHARE_ACKNOWLEDGE_TYPE_REJECT') job.finishedMs ??= this.#options.nowMs();
@@ -279,5 +293,3 @@ export class QueueHistory implements RequestObserver {
 
 const holds = (lock: Lock | undefined, memberId: string, deliveryCount: number): lock is Lock =>
   lock?.memberId === memberId && lock.deliveryCount === deliveryCount;
-
-const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);

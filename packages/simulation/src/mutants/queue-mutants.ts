@@ -22,6 +22,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     file: 'runtime/dist/queue/share-partition-leader.js',
     find: 'const failed = await this.#stored();',
     replace: 'void this.#stored(); const failed = undefined;',
+    expected: ['record-locked-twice'],
+  },
+  {
+    name: 'a crash uses up an attempt of records that were only prefetched',
+    file: 'queue/dist/share-partition.js',
+    find: 'isLost && (run.marks & UNSTARTED) !== 0 ?',
+    replace: 'false ?',
+    expected: ['attempt-not-started'],
+  },
+  {
+    name: 'a crash does not count for a record that was started',
+    file: 'queue/dist/share-partition.js',
+    find: 'isLost && (run.marks & UNSTARTED) !== 0 ?',
+    replace: 'isLost ?',
     expected: ['delivery-not-counted'],
   },
   {

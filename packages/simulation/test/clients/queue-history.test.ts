@@ -41,8 +41,24 @@ describe('QueueHistory with two records of the same key', () => {
     for (const offset of [0, 1]) history.acknowledge(`job ${offset}`, { ...address, offset } as Receipt);
   });
 
-  it('accepts that the first one has used up its deliveries in responses that were never sent', () => {
+  it('reports an attempt that was used up without a start', () => {
     fetch(0, 1)();
+    fetch(0, 2)();
+    expect(found).deep.equal(['attempt-not-started']);
+  });
+
+  it('reports a confirmed start that was not counted', () => {
+    fetch(0, 1)();
+    fetch(0, 1)();
+    say('START', 0, 1);
+    expect(found).deep.equal([]);
+    nowMs += 1;
+    fetch(0, 1)();
+    expect(found).deep.equal(['delivery-not-counted']);
+  });
+
+  it('accepts that the lock of the last attempt of the first one has expired', () => {
+    say('START', 0, 4);
     fetch(1, 1)();
     say('ACCEPT', 1, 1);
     history.died(0, 0, 'job 0');
@@ -58,13 +74,14 @@ describe('QueueHistory with two records of the same key', () => {
   });
 
   it('reports the first one if it is delivered after the second, also for the last time', () => {
-    fetch(0, 3)();
+    say('FAIL', 0, 3);
     fetch(1, 1)();
     fetch(0, 4)();
     expect(found).deep.equal(['key-order']);
   });
 
   it('reports the first one if a member still holds it after the second was delivered', () => {
+    say('FAIL', 0, 3);
     fetch(0, 4)();
     fetch(1, 1)();
     say('FAIL', 0, 4);
@@ -72,6 +89,7 @@ describe('QueueHistory with two records of the same key', () => {
   });
 
   it('accepts a late response with the first one, whose lock has expired', () => {
+    say('FAIL', 0, 3);
     const send = fetch(0, 4);
     fetch(1, 1)();
     send();

@@ -34,6 +34,7 @@ const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map(
   ['SHARE_ACKNOWLEDGE_TYPE_REJECT', 'reject'],
   ['SHARE_ACKNOWLEDGE_TYPE_RENEW', 'renew'],
   ['SHARE_ACKNOWLEDGE_TYPE_GAP', 'gap'],
+  ['SHARE_ACKNOWLEDGE_TYPE_START', 'start'],
 ]);
 
 export const shareAcknowledge = defineRequest({
@@ -63,7 +64,7 @@ export const shareAcknowledge = defineRequest({
         ),
       (wire, failed) => shareAnswer(context, wire, failed),
     );
-    if (leaving) context.sharePartitions.memberGone(groupId, memberId);
+    if (leaving) context.sharePartitions.memberGone(groupId, memberId, 'lost');
     return { results, lockDurationMs: context.sharePartitions.lockMs(groupId) };
   },
 });

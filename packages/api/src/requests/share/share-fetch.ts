@@ -53,6 +53,7 @@ export const shareFetch = defineRequest({
         const fetching = context.sharePartitions.fetch({
           ...{ partitions, member: memberId, maxRecords, maxBytes, isExact, endsFormerLocks, withMarkers },
           minBytes: request.minBytes,
+          reportsStarts: request.reportsStarts,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
           maxWaitMs:
             partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),

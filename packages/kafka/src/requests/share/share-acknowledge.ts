@@ -18,7 +18,7 @@ export const shareAcknowledgeHandler = serve(shareAcknowledge, {
     const begun = shareSessions.acknowledge(connection, session);
     if (typeof begun === 'string') return { ...NOTHING, errorCode: errorTable[begun].code };
     const results = await acknowledge(call, member, acknowledgedIn(request));
-    if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId);
+    if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId, 'closed');
     const topics = byTopic(
       results,
       ({ topicId }) => topicId,

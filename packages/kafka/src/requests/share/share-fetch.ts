@@ -78,7 +78,7 @@ export const shareFetchHandler = serve(shareFetch, {
       acknowledge(call, member, acknowledgements),
       fetch(call, member, request, begun),
     ]);
-    if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId);
+    if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId, 'closed');
     const results = resultsOf(acknowledged, resultsIn(fetched), begun.isNew);
     const topics = byTopic(
       results,
@@ -117,6 +117,7 @@ async function fetch(
     // Kafka's clients give up what they have received from an earlier leader.
     endsFormerLocks: true,
     withMarkers: true,
+    reportsStarts: false,
   });
 }
 

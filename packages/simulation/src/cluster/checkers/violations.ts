@@ -72,6 +72,8 @@ export const checkerNames = [
   'finished-record-delivered',
   /** Deliveries of a record were forgotten, so that it can be delivered too often. */
   'delivery-not-counted',
+  /** A record has used up an attempt although no member had started it. */
+  'attempt-not-started',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */

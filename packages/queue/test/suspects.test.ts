@@ -1,0 +1,82 @@
+// Only a record that was started uses up an attempt when its member crashes.
+
+import { expect } from 'chai';
+import { decodeShareStateRecord, encodeShareStateRecord, type SharePartitionId } from '@tidemark/queue';
+import { Scene } from './scene.ts';
+
+const REPORTS = { reportsStarts: true };
+
+describe('the records of a member that has crashed', () => {
+  it('count only if it has reported their start, whether their locks expire or it leaves', () => {
+    for (const crash of [
+      (scene: Scene) => scene.pass(30_000),
+      (scene: Scene) => scene.partition.memberGone('a', 'lost'),
+    ]) {
+      const scene = new Scene({ deliveryLimit: 2 });
+      for (const attempt of [1, 2]) {
+        expect(scene.fetch('a', REPORTS)).equal(attempt === 1 ? '0-9 #1' : '0-2 #1, 3-3 #2, 4-9 #1');
+        scene.say('a', 'start', 3);
+        scene.say('a', 'renew', 0, 9);
+        crash(scene);
+      }
+      expect(scene.fetch('a', REPORTS)).equal('0-2 #1, 4-9 #1');
+      expect(scene.partition.droppedCount).equal(1);
+    }
+  });
+
+  it('have to be confirmed before they start, and run alone from the third or last attempt on', () => {
+    const rules = (deliveryLimit: number): unknown[] => {
+      const { partition, time } = new Scene({ deliveryLimit });
+      const batches = [{ firstOffset: 0, lastOffset: 0 }];
+      const read = {
+        firstOffset: 0,
+        endOffset: 1,
+        batches,
+        maxRecords: 9,
+        isExact: false,
+        reportsStarts: true,
+      };
+      return Array.from({ length: deliveryLimit + 1 }, (_, crashes) => {
+        const [range] = partition.acquire('a', read, time);
+        if (crashes > 0) partition.acknowledge('a', [{ ...range!, types: ['start'] }], time);
+        partition.memberGone('a', 'lost');
+        return range!.start;
+      });
+    };
+    expect(rules(2)).deep.equal(['report', 'confirm', 'alone']);
+    expect(rules(4)).deep.equal(['report', 'confirm', 'confirm', 'alone', 'alone']);
+  });
+
+  it('are delivered one by one to members that report no starts, so that only the cause runs out of attempts', () => {
+    const scene = new Scene({ deliveryLimit: 2, batchSize: 3, logEnd: 3 });
+    const deliveries = [];
+    for (let fetched = scene.fetch('a'); fetched !== ''; fetched = scene.fetch('a')) {
+      deliveries.push(fetched);
+      if (/^(0-2|1-1)/.test(fetched)) scene.partition.memberGone('a', 'lost');
+      else scene.say('a', 'accept', Number(fetched[0]));
+      expect(scene.fetch('a', { hasOthers: true })).equal('');
+    }
+    expect(deliveries).deep.equal(['0-2 #1', '0-0 #1', '1-1 #1', '1-1 #2', '2-2 #1']);
+    expect(scene.partition.droppedCount).equal(1);
+  });
+
+  it('are the same for the next leader, also on their last attempt', () => {
+    const scene = new Scene({ deliveryLimit: 2 });
+    scene.fetch('a', REPORTS);
+    scene.say('a', 'fail', 0, 9);
+    scene.fetch('a', REPORTS);
+    scene.say('a', 'start', 0);
+    const id = { groupId: 'g', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 } as SharePartitionId;
+    const change = scene.partition.takeChanges(scene.time)!;
+    const { key, value } = encodeShareStateRecord({
+      id,
+      type: 'update',
+      value: { ...change, snapshotEpoch: 0, leaderEpoch: 0 },
+    });
+    const decoded = decodeShareStateRecord(key, value);
+    if (!decoded.ok) throw new Error(decoded.message);
+    const next = new Scene({ deliveryLimit: 2, state: decoded.record.value! });
+    next.pass(30_000);
+    expect([next.partition.droppedCount, next.fetch('b')]).deep.equal([1, '1-1 #2']);
+  });
+});
