@@ -2,7 +2,8 @@
 // it, but it is not delivered again.
 
 import type { ShardTime } from '@tidemark/core';
-import { ACQUIRED, DEAD, isFinished, type RecordStates, type Run } from './record-states.ts';
+import { OffsetIndex } from './offset-index.ts';
+import { ACQUIRED, BLOCK, blockOf, isOver, type RecordStates, type Run } from './record-states.ts';
 
 /** Records that expire. */
 export interface ExpiringRecords {
@@ -12,18 +13,15 @@ export interface ExpiringRecords {
 }
 
 interface Block {
-  /** When each record expires, in monotonic ms. Infinity: never. */
-  readonly times: Float64Array;
   /** Not after the first time that needs attention. */
   nextMs: number;
 }
 
-const BLOCK = 1024;
-const BLOCK_BYTES = 8 * BLOCK;
-
 export class Expirations {
   readonly #states: RecordStates;
-  /** In the order of their offsets. */
+  /** When each unfinished record expires, in monotonic ms. */
+  readonly #times = new OffsetIndex();
+  /** The blocks with such records, in the order of their offsets. */
   readonly #blocks = new Map<number, Block>();
   #nextMs = Infinity;
   /** Whether the last call of `expire` has left expired records. */
@@ -39,31 +37,29 @@ export class Expirations {
   }
 
   get sizeBytes(): number {
-    return this.#blocks.size * BLOCK_BYTES;
+    return this.#times.sizeBytes;
   }
 
   /** Adds records after all earlier ones. They must be in the window. */
   add({ offsets, timestampsMs }: ExpiringRecords, { nowMs, timestampMs }: ShardTime): void {
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      if (offset < this.#states.start) continue;
-      const index = Math.floor(offset / BLOCK);
-      let block = this.#blocks.get(index);
-      if (block === undefined) {
-        block = { times: new Float64Array(BLOCK).fill(Infinity), nextMs: Infinity };
-        this.#blocks.set(index, block);
-      }
-      block.times[offset % BLOCK] = nowMs + timestampsMs[at]! - timestampMs;
-      this.#wake(block, offset);
+      if (offset < this.#states.start || isOver(this.#states.stateAt(offset))) continue;
+      if (!this.#blocks.has(blockOf(offset))) this.#blocks.set(blockOf(offset), { nextMs: Infinity });
+      this.#times.set(offset, nowMs + timestampsMs[at]! - timestampMs);
+      this.#wake(offset);
     }
   }
 
   /** A member does not hold these records any more, but they are not finished. */
   returned(first: number, last: number): void {
-    for (let offset = first; offset <= last; offset++) {
-      const block = this.#blocks.get(Math.floor(offset / BLOCK));
-      if (block !== undefined) this.#wake(block, offset);
-    }
+    for (let offset = first; offset <= last; offset++) this.#wake(offset);
+  }
+
+  /** The records of a run will not be delivered again. */
+  finished(first: number, last: number): void {
+    for (let offset = first; offset <= last; offset++) this.#times.take(offset);
+    if (!this.#times.hasBlock(blockOf(first))) this.#blocks.delete(blockOf(first));
   }
 
   /** Calls `giveUp` for expired records that no member holds. Those in blocks from `endOffset` on are left for a later call. */
@@ -78,36 +74,30 @@ export class Expirations {
     }
   }
 
-  /** Drops what belongs to records before the window. */
-  advance(): void {
-    const first = Math.floor(this.#states.start / BLOCK);
-    for (const index of this.#blocks.keys()) {
-      if (index >= first) return;
-      this.#blocks.delete(index);
-    }
-  }
-
-  #wake(block: Block, offset: number): void {
-    block.nextMs = Math.min(block.nextMs, block.times[offset % BLOCK]!);
-    this.#nextMs = Math.min(this.#nextMs, block.nextMs);
+  #wake(offset: number): void {
+    const atMs = this.#times.get(offset);
+    if (atMs === undefined) return;
+    const block = this.#blocks.get(blockOf(offset))!;
+    block.nextMs = Math.min(block.nextMs, atMs);
+    this.#nextMs = Math.min(this.#nextMs, atMs);
   }
 
   #expireBlock(base: number, block: Block, nowMs: number, giveUp: (run: Run) => void): void {
-    const { times } = block;
-    const { start, end } = this.#states;
+    const timeOf = (offset: number): number => this.#times.get(offset) ?? Infinity;
     block.nextMs = Infinity;
-    const blockEnd = Math.min(end - base, BLOCK);
+    const end = base + BLOCK;
     let last = -1;
-    for (let at = Math.max(start - base, 0); at < blockEnd; at++) {
-      if (times[at]! > nowMs) {
-        block.nextMs = Math.min(block.nextMs, times[at]!);
+    for (let at = base; at < end; at++) {
+      const atMs = timeOf(at);
+      if (atMs > nowMs) {
+        block.nextMs = Math.min(block.nextMs, atMs);
         continue;
       }
       last = Math.max(last, at);
-      while (last + 1 < blockEnd && times[last + 1]! <= nowMs) last++;
-      const run = this.#states.runAt(base + at, base + last);
-      if (run.state !== ACQUIRED && run.state !== DEAD && !isFinished(run.state)) giveUp(run);
-      at = run.last - base;
+      while (last + 1 < end && timeOf(last + 1) <= nowMs) last++;
+      const run = this.#states.runAt(at, last);
+      if (run.state !== ACQUIRED) giveUp(run);
+      at = run.last;
     }
   }
 }

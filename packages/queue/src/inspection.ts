@@ -9,15 +9,7 @@ import { JoinedBatches, type JoinedRun } from './joined-runs.ts';
 import { KeyOrder, type KeyedRecords } from './key-order.ts';
 import type { PrioritizedRecords } from './prioritized-records.ts';
 import { PriorityLevels } from './priority-levels.ts';
-import {
-  ACQUIRED,
-  AVAILABLE,
-  BLOCKED,
-  DEAD,
-  isFinished,
-  type RecordStates,
-  type Run,
-} from './record-states.ts';
+import { ACQUIRED, AVAILABLE, BLOCK, blockOf, isOver, type RecordStates, type Run } from './record-states.ts';
 
 export interface InspectedRecords {
   /** What the records were inspected for. See `SharePartitionSettings`. */
@@ -77,7 +69,12 @@ export class Inspection {
 
   /** The runs to store after a record in the window has changed: at least its own, up to `last`, and maybe others before and after it. */
   storedRuns(first: number, last: number): readonly JoinedRun[] {
-    return this.#levels?.joinedAround(first) ?? [this.#states.runAt(first, last)];
+    const states = this.#states;
+    if (!states.isBlockAcknowledged(first))
+      return this.#levels?.joinedAround(first) ?? [states.runAt(first, last)];
+    // All of it, because its other records may be stored in a joined batch.
+    const base = blockOf(first) * BLOCK;
+    return [states.runAt(Math.max(base, states.start), base + BLOCK - 1)];
   }
 
   /** The available record to deliver next. */
@@ -119,7 +116,7 @@ export class Inspection {
       const first = Math.max(this.#endOffset, states.start);
       (this.#levels ??= new PriorityLevels(states)).add(first, endOffset - 1, prioritized);
     }
-    this.#endOffset = endOffset;
+    this.#endOffset = Math.max(this.#endOffset, endOffset);
   }
 
   /** See `Expirations.expire`. */
@@ -131,17 +128,19 @@ export class Inspection {
   changed(run: Run, state: Run['state']): void {
     const { first, last, state: before } = run;
     this.#levels?.changed(run, state);
-    const isOver = isFinished(state) || state === DEAD;
-    if (isOver && before !== BLOCKED && before !== DEAD) this.#order?.finished(first, last);
-    if (!isOver && before === ACQUIRED) this.#expirations?.returned(first, last);
+    if (isOver(state)) {
+      this.#order?.finished(first, last);
+      this.#expirations?.finished(first, last);
+    } else if (before === ACQUIRED) this.#expirations?.returned(first, last);
     if (state === AVAILABLE) this.#order?.returned(first, last);
   }
 
   /** Called after the start of the window has moved. */
   advance(): void {
-    this.#order?.advance();
-    this.#expirations?.advance();
     this.#levels?.advance();
+    // A new leader does not read the finished records behind an unfinished one again.
+    while (this.#states.isBlockAcknowledged(this.#endOffset))
+      this.#endOffset = (blockOf(this.#endOffset) + 1) * BLOCK;
   }
 }
 

@@ -5,7 +5,7 @@
 
 import { joinRuns, type JoinedRun } from './joined-runs.ts';
 import { DEFAULT_LEVEL, LEVELS, type PrioritizedRecords } from './prioritized-records.ts';
-import { ACKNOWLEDGED, AVAILABLE, type RecordStates, type Run } from './record-states.ts';
+import { ACKNOWLEDGED, AVAILABLE, BLOCK, blockOf, type RecordStates, type Run } from './record-states.ts';
 
 interface Block {
   readonly index: number;
@@ -19,7 +19,6 @@ interface Block {
   batches: number;
 }
 
-const BLOCK = 1024;
 /** The objects of a block, here and in `RecordStates`. */
 const BLOCK_BYTES = 320;
 /** Levels and states of a block with several priorities. Other blocks have states of their own only while they are being delivered. */
@@ -31,7 +30,7 @@ const UNIFORM: readonly Uint8Array[] = Array.from({ length: LEVELS }, (_, level)
 
 export class PriorityLevels {
   readonly #states: RecordStates;
-  /** In the order of their offsets, without gaps. */
+  /** In the order of their offsets. Blocks with only acknowledged records are left out. */
   readonly #blocks = new Map<number, Block>();
   /** Number of available records by level. */
   readonly #available = Array.from({ length: LEVELS }, () => 0);
@@ -84,8 +83,9 @@ export class PriorityLevels {
       }
     }
     for (const run of this.#runs(first, last)) if (run.state === AVAILABLE) this.#count(run, 1);
-    for (let index = indexOf(first); index < indexOf(last + 1); index++)
+    for (let index = blockOf(first); index < blockOf(last + 1); index++)
       this.#share(this.#blocks.get(index)!);
+    for (let index = blockOf(first); index <= blockOf(last); index++) this.#dropIfAcknowledged(index);
   }
 
   /** Called after the state of a run has changed to `state`. */
@@ -96,6 +96,7 @@ export class PriorityLevels {
     if (run.state === state) return;
     if (run.state === AVAILABLE) this.#count(run, -1);
     else if (state === AVAILABLE) this.#count(run, 1);
+    if (state === ACKNOWLEDGED) this.#dropIfAcknowledged(block.index);
   }
 
   /** The available record to deliver next. */
@@ -123,25 +124,36 @@ export class PriorityLevels {
 
   /** Drops what belongs to records before the window. */
   advance(): void {
-    const first = indexOf(this.#states.start);
+    const first = blockOf(this.#states.start);
     for (const [index, block] of this.#blocks) {
       if (index >= first) return;
-      this.#blocks.delete(index);
-      this.#uncounted.delete(block);
-      this.#batches -= block.batches;
-      if (!UNIFORM.includes(block.levels)) this.#mixedBlocks -= 1;
+      this.#drop(block);
     }
   }
 
+  #dropIfAcknowledged(index: number): void {
+    if (!this.#states.isBlockAcknowledged((index + 1) * BLOCK - 1)) return;
+    this.#drop(this.#blocks.get(index)!);
+    const previous = this.#blocks.get(index - 1);
+    if (previous !== undefined) this.#uncounted.add(previous);
+  }
+
+  #drop(block: Block): void {
+    this.#blocks.delete(block.index);
+    this.#uncounted.delete(block);
+    this.#batches -= block.batches;
+    if (!UNIFORM.includes(block.levels)) this.#mixedBlocks -= 1;
+  }
+
   #blockOf(offset: number): Block | undefined {
-    return this.#blocks.get(indexOf(offset));
+    return this.#blocks.get(blockOf(offset));
   }
 
   #open(offset: number, timestampMs: number): Block {
     let block = this.#blockOf(offset);
     if (block === undefined) {
       const available = this.#available.map(() => 0);
-      block = { index: indexOf(offset), levels: new Uint8Array(BLOCK), available, timestampMs, batches: 0 };
+      block = { index: blockOf(offset), levels: new Uint8Array(BLOCK), available, timestampMs, batches: 0 };
       this.#blocks.set(block.index, block);
       this.#mixedBlocks += 1;
     }
@@ -177,7 +189,8 @@ export class PriorityLevels {
       only.count === 0 &&
       only.marks === 0 &&
       only.acknowledgedPriority === undefined;
-    const batches = isUntouched ? 0 : runs.length;
+    const batches =
+      (isUntouched ? 0 : runs.length) + (this.#states.isBlockAcknowledged((block.index + 1) * BLOCK) ? 1 : 0);
     this.#batches += batches - block.batches;
     block.batches = batches;
     this.#uncounted.delete(block);
@@ -214,8 +227,8 @@ export class PriorityLevels {
       this.#firstBlocks[level] = Infinity;
       return undefined;
     }
-    let index = Math.max(this.#firstBlocks[level]!, indexOf(this.#states.start));
-    while (this.#blocks.get(index)!.available[level] === 0) index++;
+    let index = Math.max(this.#firstBlocks[level]!, blockOf(this.#states.start));
+    while ((this.#blocks.get(index)?.available[level] ?? 0) === 0) index++;
     this.#firstBlocks[level] = index;
     return this.#blocks.get(index);
   }
@@ -230,8 +243,6 @@ export class PriorityLevels {
     return undefined;
   }
 }
-
-const indexOf = (offset: number): number => Math.floor(offset / BLOCK);
 
 function levelIn(block: Block | undefined, offset: number): number | undefined {
   const level = block?.levels[offset % BLOCK] ?? 0;

@@ -1,7 +1,8 @@
 // The state of each record in the window of a share partition: from the first unfinished record to the last one that was delivered.
 //
 // The states are in blocks of typed arrays, 7 bytes per record, so that millions of records can wait. A range is changed by filling a part of
-// each array. Completely finished blocks share their memory, and so do arrays that contain only zeros.
+// each array. Arrays that contain only zeros share their memory. Blocks with only acknowledged records take none, and do not count as runs,
+// so any number of them can follow an unfinished record.
 
 import { invariant } from '@tidemark/core';
 
@@ -25,6 +26,9 @@ export type RecordState = 0 | 1 | 2 | 3 | 4 | 5 | 6;
 
 export const isFinished = (state: RecordState): boolean => state === ACKNOWLEDGED || state === ARCHIVED;
 
+/** The record will not be delivered again. */
+export const isOver = (state: RecordState): boolean => state === DEAD || isFinished(state);
+
 /** Mark of a record whose lock was lost, until an attempt ends with a result. It may be the one that crashes its members. */
 export const SUSPECT = 1;
 /** Mark of a locked record that its member may only have fetched ahead. The delivery does not count if the lock is lost. */
@@ -45,7 +49,8 @@ export interface Run {
   readonly marks: number;
 }
 
-const BLOCK = 1024;
+/** The number of offsets in a block. A run never extends beyond its block. */
+export const BLOCK = 1024;
 
 interface Block {
   states: Uint8Array;
@@ -74,19 +79,16 @@ const emptyBlock = (): Block => ({
   runs: undefined,
 });
 
-/** Finished records never change, so all blocks that contain nothing else can be the same object. */
-function finishedBlock(state: RecordState): Block {
-  const block = emptyBlock();
-  block.states = new Uint8Array(BLOCK).fill(state);
-  block.finished = BLOCK;
-  block.runs = 1;
-  return block;
-}
-const ALL_ACKNOWLEDGED = finishedBlock(ACKNOWLEDGED);
-const ALL_ARCHIVED = finishedBlock(ARCHIVED);
+/** Stands for the missing blocks. */
+const ALL_ACKNOWLEDGED = emptyBlock();
+ALL_ACKNOWLEDGED.states = new Uint8Array(BLOCK).fill(ACKNOWLEDGED);
+ALL_ACKNOWLEDGED.finished = BLOCK;
 
 export class RecordStates {
+  /** Blocks of the window that are missing here have only acknowledged records. */
   readonly #blocks = new Map<number, Block>();
+  /** Blocks that have had archived records. */
+  readonly #withArchived = new Set<number>();
   readonly #totals = [0, 0, 0, 0, 0, 0, 0];
   #start: number;
   #end: number;
@@ -143,8 +145,7 @@ export class RecordStates {
       const index = blockOf(this.#end);
       const next = Math.min(end, (index + 1) * BLOCK);
       if (next - this.#end === BLOCK) {
-        this.#blocks.set(index, ALL_ACKNOWLEDGED);
-        this.#uncounted.add(index);
+        this.#recount(index - 1);
         this.#totals[ACKNOWLEDGED]! += BLOCK;
         this.#end = next;
       } else {
@@ -163,6 +164,16 @@ export class RecordStates {
     this.#end = offset;
   }
 
+  /** Whether the block of this offset is in the window, and has only acknowledged records. */
+  isBlockAcknowledged(offset: number): boolean {
+    return offset >= this.#start && offset < this.#end && !this.#blocks.has(blockOf(offset));
+  }
+
+  /** The record must be in the window. */
+  stateAt(offset: number): RecordState {
+    return this.#block(offset).states[offset % BLOCK] as RecordState;
+  }
+
   /** The run that begins at `first`, up to `last`. It may end before a neighbor with the same state. */
   runAt(first: number, last: number): Run {
     invariant(first >= this.#start && last < this.#end, 'a record is in the window', { first, last });
@@ -172,7 +183,7 @@ export class RecordStates {
     const state = states[from] as RecordState;
     const count = counts[from]!;
     const hold = holds[from]!;
-    let at = from + 1;
+    let at = states === ALL_ACKNOWLEDGED.states ? to + 1 : from + 1;
     while (at <= to && states[at] === state && counts[at] === count && holds[at] === hold) at++;
     const marks = count >> COUNT_BITS;
     return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
@@ -198,15 +209,38 @@ export class RecordStates {
     }
     if (!isFinished(state)) return;
     block.finished += size;
-    if (block.finished === BLOCK) this.#share(index, block);
+    if (state === ARCHIVED) this.#withArchived.add(index);
+    this.#dropIfAcknowledged(index, block);
+  }
+
+  /** Turns all archived records into acknowledged ones, so that finished neighbors are one run. Calls `onChanged` with each former run. */
+  mergeFinished(onChanged: (run: Run) => void): void {
+    for (const index of this.#withArchived) {
+      const block = this.#blocks.get(index)!;
+      const end = Math.min(this.#end, (index + 1) * BLOCK);
+      const runs: Run[] = [];
+      for (let at = Math.max(this.#start, index * BLOCK); at < end;) {
+        const run = this.runAt(at, end - 1);
+        at = run.last + 1;
+        if (run.state !== ARCHIVED) continue;
+        fill(block, run.first % BLOCK, at - run.first, { state: ACKNOWLEDGED, count: 0, hold: 0 });
+        this.#totals[ARCHIVED]! -= at - run.first;
+        this.#totals[ACKNOWLEDGED]! += at - run.first;
+        runs.push(run);
+      }
+      this.#withArchived.delete(index);
+      this.#recount(index);
+      this.#dropIfAcknowledged(index, block);
+      for (const run of runs) onChanged(run);
+    }
   }
 
   /** The first available record, or undefined. */
   get firstAvailable(): number | undefined {
     if (this.#totals[AVAILABLE] === 0) return undefined;
     for (let index = Math.max(this.#firstAvailableBlock, blockOf(this.#start)); ; index++) {
-      const block = this.#blocks.get(index);
-      invariant(block !== undefined, 'an available record is in a block');
+      invariant(index * BLOCK < this.#end, 'an available record is in a block');
+      const block = this.#block(index * BLOCK);
       this.#firstAvailableBlock = index;
       // Records after the end look available, too, but come last.
       if (block.available > 0) return index * BLOCK + block.states.indexOf(AVAILABLE, this.#skipped(index));
@@ -222,7 +256,8 @@ export class RecordStates {
       let next = this.#start;
       if (finished === BLOCK) next = blockEnd;
       else while (next < blockEnd && isFinished(states[next % BLOCK] as RecordState)) next++;
-      this.#forget(this.#start, next, states);
+      if (states === ALL_ACKNOWLEDGED.states) this.#totals[ACKNOWLEDGED]! -= next - this.#start;
+      else this.#forget(this.#start, next, states);
       this.#start = next;
       if (next === (index + 1) * BLOCK || next === this.#end) this.#remove(index);
       if (next < blockEnd) return;
@@ -240,20 +275,21 @@ export class RecordStates {
     return this.#runs;
   }
 
-  /** The same from this offset on. The time depends on the number of records. */
+  /** The same from this offset on. The time depends on the number of blocks with unfinished records. */
   countRunsFrom(first: number): number {
     if (first <= this.#start) return this.countRuns();
     if (first >= this.#end) return 0;
     let sum = runsIn(this.#block(first), first % BLOCK);
-    for (let index = blockOf(first) + 1; index * BLOCK < this.#end; index++) sum += this.#runsAddedBy(index);
+    for (const index of this.#blocks.keys()) if (index > blockOf(first)) sum += this.#runsAddedBy(index);
     return sum;
   }
 
-  /** Neighboring blocks without a change are one run. */
+  /** Neighboring blocks without a change are one run. So are acknowledged ones, which count for the block before them. */
   #runsAddedBy(index: number): number {
     const block = this.#block(index * BLOCK);
-    if (isUntouched(block) && isUntouched(this.#blocks.get(index - 1))) return 0;
-    return (block.runs ??= runsIn(block));
+    const following = this.isBlockAcknowledged((index + 1) * BLOCK) ? 1 : 0;
+    if (isUntouched(block) && isUntouched(this.#blocks.get(index - 1))) return following;
+    return following + (block.runs ??= runsIn(block));
   }
 
   #recount(index: number): void {
@@ -265,6 +301,8 @@ export class RecordStates {
     this.#runs -= this.#counted.get(index) ?? 0;
     this.#counted.delete(index);
     this.#uncounted.delete(index);
+    this.#withArchived.delete(index);
+    this.#recount(index - 1);
     this.#recount(index + 1);
   }
 
@@ -272,9 +310,8 @@ export class RecordStates {
     for (let at = from; at < to; at++) this.#totals[states[at % BLOCK]!]! -= 1;
   }
 
-  #share(index: number, { states }: Block): void {
-    if (!states.includes(ARCHIVED)) this.#blocks.set(index, ALL_ACKNOWLEDGED);
-    else if (!states.includes(ACKNOWLEDGED)) this.#blocks.set(index, ALL_ARCHIVED);
+  #dropIfAcknowledged(index: number, { finished }: Block): void {
+    if (finished === BLOCK && !this.#withArchived.has(index)) this.#remove(index);
   }
 
   /** Records of the block before the start. They may look available. */
@@ -283,13 +320,11 @@ export class RecordStates {
   }
 
   #block(offset: number): Block {
-    const block = this.#blocks.get(blockOf(offset));
-    invariant(block !== undefined, 'a record in the window has a state', { offset });
-    return block;
+    return this.#blocks.get(blockOf(offset)) ?? ALL_ACKNOWLEDGED;
   }
 }
 
-const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
+export const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
 
 const isUntouched = (block: Block | undefined): boolean =>
   block?.states === ALL_AVAILABLE && block.delivered === 0;

@@ -343,8 +343,18 @@ export class SharePartition {
 
   /** Moves the start to the first unfinished record. */
   #advance(): void {
-    this.#states.advance();
-    this.#inspection.advance();
+    const states = this.#states;
+    const inspection = this.#inspection;
+    states.advance();
+    inspection.advance();
+    if (states.total(ARCHIVED) === 0) return;
+    const { maxStoredBatches, maxIndexBytes } = this.settings;
+    // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
+    if (4 * inspection.countBatches() < maxStoredBatches && 2 * inspection.sizeBytes < maxIndexBytes) return;
+    states.mergeFinished((run) => {
+      inspection.changed(run, ACKNOWLEDGED);
+      this.#changed.add(run);
+    });
   }
 
   #expire(nowMs: number): void {
@@ -368,13 +378,17 @@ export class SharePartition {
     const { firstOffset, lastOffset, state, deliveryCount, hold, death } = batch;
     const marks = (batch.marks ?? 0) & (SUSPECT | UNSTARTED);
     const waitMs = leftMs(hold, time);
+    if (state === 'acknowledged') {
+      this.#states.extendTo(firstOffset);
+      this.#states.appendAcknowledged(lastOffset + 1);
+      return;
+    }
     this.#states.extendTo(lastOffset + 1);
     if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
     this.#eachRun(firstOffset, lastOffset, (run) => {
       if (death !== undefined) this.#die({ ...run, count: deliveryCount }, death);
-      else if (state !== 'available') {
-        this.#states.change(run, state === 'archived' ? ARCHIVED : ACKNOWLEDGED, 0);
-      } else if (waitMs > 0 || hold?.member !== undefined) {
+      else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
+      else if (waitMs > 0 || hold?.member !== undefined) {
         const { member } = hold!;
         const deadlineMs = time.nowMs + waitMs;
         const held =

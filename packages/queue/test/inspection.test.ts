@@ -6,7 +6,7 @@ const time = { nowMs: 0, timestampMs: 0 };
 
 describe('the inspection of records', () => {
   it('pauses while the order of keys takes too much memory, and goes on when records are finished', () => {
-    const group = { ...settings, inspection: 'order', maxIndexBytes: 16_000 };
+    const group = { ...settings, inspection: 'order', maxIndexBytes: 20_000 };
     const partition = new SharePartition(NEW, group, time);
     /** All records have the same key. */
     const inspect = (endOffset: number): void => {

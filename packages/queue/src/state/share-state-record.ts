@@ -96,7 +96,9 @@ function encodeValue(value: ShareSnapshot | ShareUpdate): Uint8Array {
     writer.taggedFields(batchTags(batch));
   });
   writer.taggedFields(
-    value.completeCount < 0 ? [] : [[COMPLETE_COUNT, field((tag) => tag.int32(value.completeCount))]],
+    value.completeCount < 0
+      ? []
+      : [[COMPLETE_COUNT, field((tag) => tag.int32(Math.min(value.completeCount, 2 ** 31 - 1)))]],
   );
   return writer.finish();
 }

@@ -48,8 +48,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'records with the same key are delivered at the same time',
     file: 'queue/dist/key-order.js',
-    find: 'if (previous !== undefined) {',
-    replace: 'if (previous === null) {',
+    find: 'const previous = this.#last.get(hash);',
+    replace: 'const previous = undefined;',
     expected: ['key-order'],
   },
   {
