@@ -142,6 +142,31 @@ describe('tidemark group and consume -g', function () {
     expect(unread.stderr).to.include('no share group strangers reads orders:0');
   });
 
+  it('does not resend a record of a topic that was deleted and created again', async () => {
+    const produce = (): Promise<unknown> => cli(['produce', 'tasks'], 'task\n');
+    await admin.createTopic({ name: 'tasks-dead' });
+    await admin.createTopic({ name: 'tasks', partitions: 1 });
+    const changes = {
+      'errors.deadletterqueue.topic.name': 'tasks-dead',
+      'share.auto.offset.reset': 'earliest',
+    };
+    await admin.alterConfigs([{ resource: { type: 'group', name: 'doers' }, changes }]);
+    await produce();
+    await cli(['consume', 'tasks', '-q', 'doers', '-n', '1', '--ack', 'reject']);
+    await startsAt('doers', 1);
+    const { topicId } = await admin.describeTopic('tasks');
+    await admin.deleteTopics(['tasks']);
+    await admin.createTopic({ name: 'tasks', partitions: 1 });
+    await produce();
+    await cli(['consume', 'tasks', '-q', 'doers', '-n', '1']);
+    const resent = await cli(['dlq', 'resend', 'doers', 'tasks:0:0']);
+    expect(resent).to.include({ code: 4 });
+    expect(resent.stderr).to.include('the topic of the dead letter tasks:0:0 was deleted');
+    const records = [{ topic: 'tasks', topicId, partition: 0, offsets: [0] }];
+    const thrown: unknown = await admin.redeliverRecords('doers', records).catch((error: unknown) => error);
+    expect(thrown).to.include({ error: 'OFFSET_OUT_OF_RANGE' });
+  });
+
   it('changes where a share group continues', async () => {
     // The group begins at the end of the topic.
     const worker = new QueueConsumer({

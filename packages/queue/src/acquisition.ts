@@ -59,6 +59,8 @@ export interface AcquisitionEffects {
 export interface AcquisitionLimits {
   readonly deliveryLimit: number;
   readonly maxLocks: number;
+  /** No more records than this are locked, even if that divides a batch. */
+  readonly maxRecords: number;
 }
 
 /** From this delivery on, suspects are processed alone. Earlier, a single crash would make a member process all its long jobs one by one. */
@@ -74,13 +76,14 @@ export function acquire(
 ): readonly AcquiredRange[] {
   const acquired: AcquiredRange[] = [];
   let left = Math.min(read.maxRecords, limits.maxLocks - states.total(ACQUIRED));
+  let hardLeft = Math.min(limits.maxRecords, read.isExact ? left : Infinity);
   let at = Math.max(read.firstOffset, states.start);
   const passTo = (offset: number): void => {
     if (offset > at) effects.absent(at, offset - 1);
     at = Math.max(at, offset);
   };
   for (const { firstOffset, lastOffset, isMarker = false } of read.batches) {
-    if (left <= 0) return acquired;
+    if (Math.min(left, hardLeft) <= 0) return acquired;
     if (isMarker && wasDelivered(states, firstOffset)) continue;
     passTo(firstOffset);
     states.extendTo(lastOffset + 1);
@@ -99,12 +102,13 @@ export function acquire(
       const isPart = part !== Infinity;
       // Delivered alone, with the next request.
       if (isPart && acquired.length > 0) return acquired;
-      const size = Math.min(run.last + 1 - run.first, part, read.isExact ? left : Infinity);
+      const size = Math.min(run.last + 1 - run.first, part, hardLeft);
       const taken = { ...run, last: run.first + size - 1 };
       effects.lock(taken);
       append(acquired, taken, start);
       left -= size;
-      if (isPart || (read.isExact && left <= 0)) return acquired;
+      hardLeft -= size;
+      if (isPart || hardLeft <= 0) return acquired;
     }
   }
   passTo(read.endOffset);
@@ -146,7 +150,11 @@ function partSize(count: number, deliveryLimit: number, batchSize: number): numb
 function append(acquired: AcquiredRange[], { first, last, count }: Run, start: StartRule | undefined): void {
   const deliveryCount = count + 1;
   const previous = acquired.at(-1);
-  if (previous?.lastOffset === first - 1 && previous.deliveryCount === deliveryCount && previous.start === start) {
+  if (
+    previous?.lastOffset === first - 1 &&
+    previous.deliveryCount === deliveryCount &&
+    previous.start === start
+  ) {
     acquired[acquired.length - 1] = { ...previous, lastOffset: last };
   } else if (start === undefined) acquired.push({ firstOffset: first, lastOffset: last, deliveryCount });
   else acquired.push({ firstOffset: first, lastOffset: last, deliveryCount, start });

@@ -22,6 +22,9 @@ import { append, type ShareStateChange, type StateBatch } from './state/share-st
 const STEP_MS = 10;
 const stepped = (ms: number): number => Math.ceil(ms / STEP_MS) * STEP_MS;
 
+/** Clients choose their IDs. A member with a longer one cannot acknowledge its records at the next leader. */
+const MAX_MEMBER_LENGTH = 64;
+
 export class ChangedRecords {
   readonly #states: RecordStates;
   readonly #holds: Holds;
@@ -79,7 +82,11 @@ export class ChangedRecords {
       case WAITING: {
         const { deadlineMs, member } = this.#holds.get(hold);
         const waitMs = Math.max(0, deadlineMs - nowMs);
-        const stored = { timestampMs: stepped(timestampMs + waitMs), waitMs: stepped(waitMs), member };
+        const stored = {
+          timestampMs: stepped(timestampMs + waitMs),
+          waitMs: stepped(waitMs),
+          member: member?.slice(0, MAX_MEMBER_LENGTH),
+        };
         return { ...range, state: 'available', hold: stored };
       }
       case ACKNOWLEDGED:

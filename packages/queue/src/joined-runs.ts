@@ -69,6 +69,11 @@ export class JoinedBatches {
     return this.#batches.length === 0;
   }
 
+  /** Whether only the priority of this record can tell if it is finished. */
+  includes(offset: number): boolean {
+    return this.#batches.some(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset);
+  }
+
   /** Adds a batch with `acknowledgedPriority`, after all earlier ones. */
   add(batch: StateBatch): void {
     this.#batches.push(batch);

@@ -3,7 +3,7 @@
 // Contract: the caller reads records from `nextOffset` and passes what it has read to `acquire`. Before it answers a request, it stores what
 // `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
 
-import type { Failure, ShardTime } from '@tidemark/core';
+import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
 import { acquire, type AcquiredRange, type ReadRecords } from './acquisition.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
@@ -152,7 +152,7 @@ export class SharePartition {
   /** Where to read the next records to deliver. Undefined while a limit is reached. */
   get nextOffset(): number | undefined {
     const states = this.#states;
-    if (states.total(ACQUIRED) >= this.settings.maxLocks) return undefined;
+    if (states.total(ACQUIRED) >= this.settings.maxLocks || this.#lockableCount <= 0) return undefined;
     const { endOffset } = this.#inspection;
     // The order of the offsets closes the gaps that urgent records have left.
     const { firstAvailable = Infinity } = this.#isStateFull ? states : this.#inspection;
@@ -191,6 +191,13 @@ export class SharePartition {
     return isOverfull ? this.#states.start + FRONT_RECORDS : Infinity;
   }
 
+  /** Acknowledgements cannot be rejected for their size, and can make a batch of the stored state out of each locked record. */
+  get #lockableCount(): number {
+    const freeBatches =
+      Math.floor((4 * this.settings.maxStoredBatches) / 3) - this.#inspection.countBatches();
+    return Math.max(FRONT_RECORDS, freeBatches) - this.#states.total(ACQUIRED);
+  }
+
   /**
    * Tells what the caller has found out about records from `inspectFrom` on. Returns false if it is outdated, because the group has to inspect
    * its records for something else now.
@@ -209,12 +216,12 @@ export class SharePartition {
 
   /** Locks records for a member, out of those that the caller has read. None if others were faster. */
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
-    const { lockMs } = this.settings;
+    const { lockMs, deliveryLimit, maxLocks } = this.settings;
     this.#expire(time.nowMs);
     let hold: Hold | undefined;
     const acquired = acquire(
       this.#states,
-      this.settings,
+      { deliveryLimit, maxLocks, maxRecords: this.#lockableCount },
       upTo(Math.min(this.#inspection.endOffset, this.#changeableTo), read),
       {
         lock: (run) => {
@@ -227,9 +234,11 @@ export class SharePartition {
       this.#isStateFull ? undefined : this.#inspection.isWanted,
     );
     const [only] = acquired;
-    const isSingle = acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
+    const isSingle =
+      acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
     // Such a member is taken to start a record if it gets no other one.
-    if (isSingle && read.reportsStarts !== true) this.#start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
+    if (isSingle && read.reportsStarts !== true)
+      this.#start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
     this.#advance();
     return acquired;
   }
@@ -327,6 +336,32 @@ export class SharePartition {
     return [...new Set(offsets)]
       .sort((one, other) => one - other)
       .filter((at) => at < start || (at < end && isFinished(this.#states.runAt(at, at).state)));
+  }
+
+  /**
+   * Whether the caller may store these records as available again. POLICY_VIOLATION if the stored state would become too large. The retriable
+   * OFFSET_NOT_AVAILABLE if a record is neither finished nor certain to be delivered.
+   */
+  checkRedelivery(offsets: readonly number[]): Failure | undefined {
+    const states = this.#states;
+    const inspection = this.#inspection;
+    for (const offset of offsets) {
+      if (offset < states.start || offset >= states.end) continue;
+      if (states.stateAt(offset) === DEAD) {
+        return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${offset} is not stored yet`);
+      }
+      if (inspection.joined.includes(offset)) {
+        return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
+      }
+    }
+    const finished = this.finishedOf(offsets);
+    const added = 2 * finished.filter((offset, at) => offset !== finished[at - 1]! + 1).length;
+    const [stored, limit] = [inspection.countBatches(), this.settings.maxStoredBatches];
+    if (added === 0 || stored + added <= limit) return undefined;
+    return failure(
+      'POLICY_VIOLATION',
+      `the group stores ${stored} ranges of records for this partition, and these records would add ${added}, above the limit of ${limit}: let its workers finish the earlier ones first, or resend fewer records`,
+    );
   }
 
   /** The finished records, as in a change of the stored state. */

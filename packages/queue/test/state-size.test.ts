@@ -36,10 +36,10 @@ class Backlog {
   }
 
   /** Works until there is nothing to deliver. */
-  work(resultOf: (offset: number) => AcknowledgeType = () => 'accept'): void {
+  work(resultOf: (offset: number) => AcknowledgeType = () => 'accept', batchSize = 100): void {
     const { partition } = this;
     for (let at = partition.nextOffset; at !== undefined && at < RECORDS; at = partition.nextOffset) {
-      const endOffset = Math.min(RECORDS, at + 100);
+      const endOffset = Math.min(RECORDS, at + batchSize);
       const batches = [{ firstOffset: at, lastOffset: endOffset - 1 }];
       const read = { firstOffset: at, endOffset, batches, maxRecords: 100, isExact: false };
       for (const range of partition.acquire('a', read, this.#time)) {
@@ -84,6 +84,12 @@ describe('the stored state of a share partition stays small', () => {
     expect(backlog.mostBatches).below(MOST_BATCHES);
     expect(backlog.delivered).deep.equal(odd.map((offset) => offset - 1));
     expect(backlog.partition.startOffset).equal(RECORDS);
+  });
+
+  it('if a member gets one large batch, and every other record fails', () => {
+    const backlog = new Backlog();
+    backlog.work((offset) => (offset % 2 === 0 ? 'fail' : 'accept'), RECORDS);
+    expect(backlog.mostBatches).below(MOST_BATCHES);
   });
 
   it('if all records fail, and then every other one', () => {

@@ -4,7 +4,7 @@ import { encodeUtf8, groupConfigOf, resolveConfig, brokerConfigs } from '@tidema
 import { BatchBuilder, RecordCursor, type Codecs, type RecordHeader } from '@tidemark/record';
 import { shareGroupSettings } from '@tidemark/runtime';
 import { expect } from 'chai';
-import { from } from './replica-node.ts';
+import { at, from } from './replica-node.ts';
 import { ShareNode } from './share-node.ts';
 
 describe('a share group', () => {
@@ -190,6 +190,59 @@ describe('a share group', () => {
     expect(await node.took('x')).equal('0-0 #1, 4-4 #1');
     await node.produce('t', records(low, urgent));
     expect(await node.took('x')).equal('6-7 #1');
+  });
+
+  describe('is told to get records again', () => {
+    const redeliver = async (...offsets: number[]): Promise<string> =>
+      (await node.clock.settle(node.shares.redeliver('g', at('t'), offsets)))?.error ?? 'ok';
+
+    it('only as long as its stored state has space, and then gets all that were accepted', async () => {
+      node.settings = { ...node.settings, maxStoredBatches: 10 };
+      await node.produce('t', records(...Array.from({ length: 20 }, () => ({}))));
+      await node.initialize(20, 2);
+      expect(await Promise.all([redeliver(0, 2, 4), redeliver(6, 8, 10)])).deep.equal([
+        'ok',
+        'POLICY_VIOLATION',
+      ]);
+      expect([await redeliver(6, 8, 10), await redeliver(6, 7, 8)]).deep.equal(['POLICY_VIOLATION', 'ok']);
+      expect(await node.took('x')).equal('0-0 #1, 2-2 #1, 4-4 #1, 6-8 #1');
+    });
+
+    it('unless one of them has expired or does not match the filter', async () => {
+      configure(node, { 'share.filter.tags': 'a', 'share.expiration.enable': 'true' });
+      await node.produce(
+        't',
+        records({ TAGS: 'a' }, { TAGS: 'b' }, { TAGS: 'a', 'tidemark.expire.at': '1' }),
+      );
+      await node.initialize(3, 2);
+      expect([await redeliver(0, 1), await redeliver(0, 2)]).deep.equal([
+        'INVALID_RECORD_STATE',
+        'INVALID_RECORD_STATE',
+      ]);
+      expect(await node.took('x')).equal('');
+      expect([await redeliver(0), await node.took('x')]).deep.equal(['ok', '0-0 #1']);
+    });
+
+    it('but not while their dead letters are pending', async () => {
+      configure(node, { 'errors.deadletterqueue.topic.name': 'dead' });
+      await node.produce('t', records({}));
+      await node.took('x');
+      await node.say('x', 'reject', 0);
+      expect(await redeliver(0)).equal('OFFSET_NOT_AVAILABLE');
+      await node.createTopic('dead');
+      await node.clock.advance(20_000);
+      node.errors.length = 0;
+      expect([await redeliver(0), await node.took('x')]).deep.equal(['ok', '0-0 #1']);
+    });
+
+    it('also if a new leader needs their priorities to know that they are finished', async () => {
+      configure(node, { 'share.priority.enable': 'true' });
+      await node.produce('t', records({}, { JMSPriority: '9' }, {}));
+      await node.took('x');
+      await node.accept('x', 1);
+      await node.restart();
+      expect([await redeliver(1), await node.took('x')]).deep.equal(['ok', '1-1 #1']);
+    });
   });
 
   it('with priorities gets records with a low one when they are old enough', async () => {

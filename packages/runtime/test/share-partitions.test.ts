@@ -290,6 +290,11 @@ describe('the leader of a partition with a share group', () => {
     await node.write('f');
     node.settings = { ...node.settings, isolationLevel: 'read_committed' };
     expect(await node.took('x')).equal('0-2 #1, 5-5 #1');
+    for (const offset of [3, 4]) {
+      expect(await node.clock.settle(node.shares.redeliver('g', at('t'), [offset]))).include({
+        error: 'OFFSET_OUT_OF_RANGE',
+      });
+    }
     await node.clock.settle(node.beginTransactional('t', batchOf('open', 8)));
     expect(await node.took('x')).equal('');
     node.settings = { ...node.settings, isolationLevel: 'read_uncommitted' };

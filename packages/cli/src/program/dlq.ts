@@ -45,7 +45,7 @@ A group keeps dead letters if it has a topic for them:
         'after',
         `
 The attempts are counted anew. The dead letters stay in their topic. If one of the records has no dead letter of this group, none is
-sent. An expired record becomes a dead letter again, unless you change share.expiration.enable or share.record.ttl.ms first.`,
+sent. Records that are no longer in their topic, have expired or do not match the filter of the group cannot be resent.`,
       ),
     async () => (await loadResend()).resendDeadLetters,
   );

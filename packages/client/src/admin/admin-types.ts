@@ -223,6 +223,11 @@ export interface RecordsToDelete extends TopicPartition {
 }
 
 export interface RecordsToRedeliver extends TopicPartition {
+  /**
+   * The topic that the offsets refer to, as in the header `__dlq.errors.topic.id` of a dead letter. Without it, they refer to the topic that has
+   * the name now, which may have been deleted and created again.
+   */
+  readonly topicId?: string | undefined;
   /** Up to 5,000. */
   readonly offsets: readonly number[];
 }

@@ -530,13 +530,18 @@ export class Admin {
 
   /**
    * Delivers records again that the share group has finished or given up, and only to this group. Throws the first error: OFFSET_OUT_OF_RANGE if a
-   * record was deleted from its topic, RESOURCE_NOT_FOUND if the group does not read the partition.
+   * record is not in its topic any more, INVALID_RECORD_STATE if it has expired or does not match the group's filter, POLICY_VIOLATION if the group
+   * has too many separate unfinished records in the partition, RESOURCE_NOT_FOUND if it does not read the partition.
    */
   async redeliverRecords(groupId: string, records: readonly RecordsToRedeliver[]): Promise<void> {
     await this.#calls.call<RecordsToRedeliver, ShareAcknowledgeResultOutput>(
       records,
       async (channel, group, timeoutMs) => {
-        const partitions = group.map(({ offsets, ...at }) => ({ ...at, offsets: [...offsets] }));
+        const partitions = group.map(({ offsets, topicId = '', ...at }) => ({
+          ...at,
+          topicId,
+          offsets: [...offsets],
+        }));
         const answer = await channel.unary(logService.ShareRedeliver, { groupId, partitions }, { timeoutMs });
         throwFromDetail(answer.error);
         return answer;

@@ -3,10 +3,10 @@
 // Contract: yields to other work after a limited number of records. The records of a batch that cannot be decoded are delivered, so that the
 // consumer reports the error.
 
-import type { Clock, ShardTime } from '@tidemark/core';
+import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
-import type { LogRead } from './read-batches.ts';
+import type { LogRead, ReadBatch } from './read-batches.ts';
 import { Findings, type RecordRules } from './record-findings.ts';
 
 export interface RecordInspectorOptions {
@@ -62,10 +62,50 @@ export class RecordInspector {
     return findings.filteredCount;
   }
 
+  /** Returns why the group would not get one of these records, which are in ascending order. */
+  async check(
+    rules: RecordRules | undefined,
+    batches: readonly ReadBatch[],
+    offsets: readonly number[],
+  ): Promise<Failure | undefined> {
+    const { clock, codecs } = this.#options;
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    const missing = new Set(offsets);
+    for (const { part, from, to, firstOffset, lastOffset } of batches) {
+      const wanted = offsets.filter((offset) => firstOffset <= offset && offset <= lastOffset);
+      if (wanted.length === 0) continue;
+      cursor.load(part.subarray(from, to), wanted[0]);
+      while (cursor.next()) {
+        const failed = missing.delete(cursor.offset) ? passedOver(cursor, rules, clock.wallMs()) : undefined;
+        if (failed !== undefined) return failed;
+      }
+      if (cursor.failure !== undefined) for (const offset of wanted) missing.delete(offset);
+    }
+    await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    const [absent] = missing;
+    if (absent === undefined) return undefined;
+    const why = 'compaction has removed it, or it is a transaction marker or part of an aborted transaction';
+    return failure('OFFSET_OUT_OF_RANGE', `there is no record ${absent}: ${why}`);
+  }
+
   get #time(): ShardTime {
     const { clock } = this.#options;
     return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
   }
+}
+
+function passedOver(
+  cursor: RecordCursor,
+  rules: RecordRules | undefined,
+  wallMs: number,
+): Failure | undefined {
+  if (rules?.filter?.matches(cursor) === false) {
+    const message = `record ${cursor.offset} does not match the filter of the group: change share.filter.selector or share.filter.tags first`;
+    return failure('INVALID_RECORD_STATE', message);
+  }
+  if ((rules?.expiration?.timestampOf(cursor) ?? Infinity) > wallMs) return undefined;
+  const message = `record ${cursor.offset} has expired: change share.expiration.enable or share.record.ttl.ms first`;
+  return failure('INVALID_RECORD_STATE', message);
 }
 
 const isAtLimit = ({ inspectFrom }: SharePartition): boolean => inspectFrom === undefined;

@@ -1,18 +1,18 @@
 // Reads the log of a partition for one share group, and inspects the records if the group needs that.
 
-import type { Clock, Offset } from '@tidemark/core';
+import type { Clock, Failure, Offset } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
 import { readPartition } from '../partition-read.ts';
 import type { Partition } from '../partition.ts';
 import type { FetchOutcome } from '../requests.ts';
-import { deliverableBatches, type LogRead } from './read-batches.ts';
+import { deliverableBatches, type LogRead, type ReadBatch } from './read-batches.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
 
 export interface RecordReaderOptions {
   readonly partition: Partition;
   readonly clock: Clock;
-  readonly inspector: Pick<RecordInspector, 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
 }
@@ -55,6 +55,12 @@ export class RecordReader {
     const { settings, inspector } = this.#options;
     const { rules } = settings();
     if (rules !== undefined) this.filteredCount += await inspector.inspect(records, rules, read);
+  }
+
+  /** See `RecordInspector.check`. */
+  check(batches: readonly ReadBatch[], offsets: readonly number[]): Promise<Failure | undefined> {
+    const { settings, inspector } = this.#options;
+    return inspector.check(settings().rules, batches, offsets);
   }
 
   /** With priorities, later records may have to be delivered first. */

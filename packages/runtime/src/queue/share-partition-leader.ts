@@ -36,6 +36,7 @@ import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-lette
 import { bytesOf, deliverableBatches } from './read-batches.ts';
 import { RecordReader } from './record-reader.ts';
 import type { RecordInspector } from './record-inspector.ts';
+import { checkRedeliverable } from './redeliverable.ts';
 import { withPriorities, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
@@ -48,7 +49,7 @@ export interface SharePartitionLeaderOptions {
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
-  readonly inspector: Pick<RecordInspector, 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
   /** Called once, when this instance cannot be used any more. */
@@ -97,6 +98,8 @@ export interface Delivery {
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
+/** The size of a read that is not for a member. */
+const READ_BYTES = 1024 * 1024;
 const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
@@ -182,9 +185,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   async deliver(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {
     const refused = await this.#ready(member, wish.endsFormerLocks);
     if (refused !== undefined) return refused;
-    const read = this.#turn.then(() => this.#read(member, wish));
-    this.#turn = read;
-    return read;
+    return this.#inTurn(() => this.#read(member, wish));
   }
 
   /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
@@ -233,24 +234,22 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /**
-   * Delivers finished records again, with the first attempt. OFFSET_OUT_OF_RANGE if one of them was deleted from the log, INVALID_REQUEST if it does
-   * not exist yet. The state is loaded again afterwards. Members keep their records.
+   * Delivers finished records again, with the first attempt, or none of them: OFFSET_OUT_OF_RANGE if one is not in the log any more,
+   * INVALID_REQUEST if it does not exist yet, INVALID_RECORD_STATE if it has expired or does not match the filter, and the errors of
+   * `SharePartition.checkRedelivery`. The state is loaded again afterwards. Members keep their records.
    */
   async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
     const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
-    const { logStartOffset, logEndOffset } = this.#options.partition.log;
-    const missing = offsets.find((offset) => offset >= logEndOffset);
-    if (missing !== undefined) {
-      const message = `record ${missing} does not exist: the next record of the partition will be ${logEndOffset}`;
-      return failure('INVALID_REQUEST', message);
-    }
-    const deleted = offsets.find((offset) => offset < logStartOffset);
-    if (deleted !== undefined) {
-      const message = `record ${deleted} was deleted from the topic, whose first record is ${logStartOffset}`;
-      return failure('OFFSET_OUT_OF_RANGE', message);
-    }
-    this.#redelivered.push(...offsets);
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    const error =
+      (await checkRedeliverable(this.#options.partition, this.#reader, offsets)) ??
+      this.ended ??
+      records.checkRedelivery([...this.#redelivered, ...offsets]);
+    if (error !== undefined) return error;
+    this.#redelivered.push(...records.finishedOf(offsets));
     return this.#stored();
   }
 
@@ -415,6 +414,12 @@ export class SharePartitionLeader implements PartitionWatcher {
       state.createTimestampMs === known.createTimestampMs;
     if (!isSame) this.end(isFailure(state) ? state : failure('FENCED_STATE_EPOCH'));
     return this.ended;
+  }
+
+  #inTurn<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(read);
+    this.#turn = result;
+    return result;
   }
 
   async #read(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {

@@ -22,7 +22,7 @@ export interface SharePartitionsOptions {
   readonly replicas: Pick<ReplicaManager, 'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget'>;
   readonly states: Pick<ShareStates, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
-  readonly inspector: Pick<RecordInspector, 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;

@@ -16,7 +16,7 @@ interface Accepted {
   readonly offsets: readonly number[];
 }
 
-/** Each can take two entries in the stored state of the group, which has to fit into a record. */
+/** The leader reads each record from the log to check it. */
 const MAX_OFFSETS = 5_000;
 
 export const shareRedeliver = defineRequest({
@@ -32,7 +32,7 @@ export const shareRedeliver = defineRequest({
     const results = await answerPartitions(
       request.partitions,
       (wire, address): Accepted | Failure => {
-        const refused = permission(wire) ?? wrongOffsets(wire.offsets);
+        const refused = permission(wire) ?? formerTopic(context, address) ?? wrongOffsets(wire.offsets);
         return refused ?? { address, offsets: wire.offsets };
       },
       async (accepted) => {
@@ -48,6 +48,14 @@ export const shareRedeliver = defineRequest({
     return { results };
   },
 });
+
+/** UNKNOWN_TOPIC_ID would make the client retry until its timeout. */
+function formerTopic({ metadata }: BrokerContext, { topic, topicId }: PartitionAddress): Failure | undefined {
+  const currentId = topic === undefined ? undefined : metadata.image.topicByName(topic)?.id;
+  if (topicId === undefined || currentId === undefined || currentId === topicId) return undefined;
+  const message = `the records are in the topic with the ID ${topicId}, but ${topic} has the ID ${currentId}: it was deleted and created again`;
+  return failure('OFFSET_OUT_OF_RANGE', message);
+}
 
 function wrongOffsets(offsets: readonly number[]): Failure | undefined {
   if (offsets.length > MAX_OFFSETS) {

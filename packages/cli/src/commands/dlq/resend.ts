@@ -6,13 +6,15 @@ import { CommandFailure, exitCodes, toCommandFailure } from '../../exit.ts';
 import { nameOf, parseRecordName } from '../../partition-selection.ts';
 import { deadLetterTopics, readDeadLetters } from './dead-letters.ts';
 
+const COPY_HINT = 'copy its dead letter to the topic, but then all groups get it';
+
 export async function resendDeadLetters(
   context: CommandContext,
   [groupId, ...origins]: readonly string[],
   { force = false }: { readonly force?: boolean },
 ): Promise<undefined> {
-  const records = recordsOf(origins);
-  if (!force) await requireDeadLetters(context, groupId!, records);
+  const named = recordsOf(origins);
+  const records = force ? named : await requireDeadLetters(context, groupId!, named);
   await withAdmin(context.cluster, async (admin) => {
     // One after the other, so that an error tells which records are left.
     for (const [done, each] of records.entries()) {
@@ -30,26 +32,56 @@ export async function resendDeadLetters(
   return undefined;
 }
 
-/** The broker delivers any finished record again, so a mistyped offset would repeat a job that has succeeded. */
+/**
+ * The broker delivers any finished record again, so a mistyped offset would repeat a job that has succeeded. So would the dead letter of a former
+ * topic with the same name. Returns the records with the IDs of their topics.
+ */
 async function requireDeadLetters(
   context: CommandContext,
   groupId: string,
   records: readonly RecordsToRedeliver[],
-): Promise<void> {
+): Promise<readonly RecordsToRedeliver[]> {
   const missing = new Set(
     records.flatMap(({ topic, partition, offsets }) =>
       offsets.map((offset) => `${topic}:${partition}:${offset}`),
     ),
   );
   const [topic] = await withAdmin(context.cluster, (admin) => deadLetterTopics(admin, [groupId]));
-  if (topic !== undefined) await readDeadLetters(context, groupId, ({ origin }) => missing.delete(origin));
-  if (missing.size === 0) return;
+  const topicIds = await withAdmin(context.cluster, (admin) => topicIdsOf(admin, records));
+  const former = new Set<string>();
+  if (topic !== undefined) {
+    await readDeadLetters(context, groupId, ({ origin, topicId }) => {
+      if (topicId === '' || topicId === topicIds.get(origin.split(':')[0]!)) missing.delete(origin);
+      else if (missing.has(origin)) former.add(origin);
+    });
+  }
+  if (missing.size === 0) return records.map((each) => ({ ...each, topicId: topicIds.get(each.topic) }));
+  const deleted = [...former].find((origin) => missing.has(origin));
+  if (deleted !== undefined) {
+    throw new CommandFailure(
+      `the topic of the dead letter ${deleted} was deleted; no record was sent again`,
+      {
+        exitCode: exitCodes.notFound,
+        hint: COPY_HINT,
+      },
+    );
+  }
   const force = 'use --force to resend records without a dead letter, even accepted ones';
   const lacking = topic === undefined ? 'dead-letter topic' : `dead letter of ${[...missing].join(', ')}`;
   throw new CommandFailure(`group ${groupId} has no ${lacking}; no record was sent again`, {
     exitCode: exitCodes.notFound,
     hint: topic === undefined ? force : `list them with \`tidemark dlq list ${groupId}\`, or ${force}`,
   });
+}
+
+async function topicIdsOf(
+  admin: Admin,
+  records: readonly RecordsToRedeliver[],
+): Promise<ReadonlyMap<string, string>> {
+  const topics = await admin.describeTopics([...new Set(records.map(({ topic }) => topic))]);
+  for (const { error } of topics)
+    if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+  return new Map(topics.map(({ name, topicId }) => [name, topicId]));
 }
 
 const UNFINISHED: ReadonlySet<ShareRecordState> = new Set(['available', 'acquired', 'waiting', 'blocked']);
@@ -103,7 +135,7 @@ function explained(
   const before = done === 0 ? '' : `; the records of ${done} other partitions were sent`;
   return new CommandFailure(`no record of ${topic}:${partition} was sent again: ${message}${before}`, {
     exitCode: isDeleted ? exitCodes.notFound : exitCode,
-    hint: isDeleted ? 'copy its dead letter to the topic, but then all groups get it' : hint,
+    hint: isDeleted ? COPY_HINT : hint,
     cause: thrown,
   });
 }
