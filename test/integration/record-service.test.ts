@@ -209,6 +209,15 @@ describe('RecordService', function () {
       expect(worker.errors).to.deep.equal([]);
     });
 
+    it('sends as many large records as the client allows', async () => {
+      for (const letter of 'abc') await write(letter.repeat(300_000));
+      const worker = member({ shared: true, maxUnacknowledged: 3 });
+      const records = await worker.take(3);
+      expect(records.map(({ value }) => value?.length)).to.deep.equal([300_000, 300_000, 300_000]);
+      worker.acknowledge(records);
+      await worker.leave();
+    });
+
     it('counts a lost connection only for the record that causes it', async () => {
       await write('a', 'poison', 'b');
       const first = member({ shared: true });
@@ -219,11 +228,13 @@ describe('RecordService', function () {
       expect((await second.take(1))[0]).to.include({ offset: 1, deliveryCount: 1 });
       second.stream.cancel();
       const last = member({ shared: true });
-      for (const expected of [{ offset: 1, deliveryCount: 2 }, { offset: 2, deliveryCount: 1 }]) {
+      const counts: string[] = [];
+      while (counts.length < 2) {
         const records = await last.take(1);
-        expect(records[0]).to.include(expected);
+        counts.push(...records.map(({ offset, deliveryCount }) => `${offset} #${deliveryCount}`));
         last.acknowledge(records);
       }
+      expect(counts.toSorted()).to.deep.equal(['1 #2', '2 #1']);
       await last.leave();
     });
 

@@ -4,8 +4,11 @@ import { QueueConsumer, type Job } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
 import { deliver, LEAVE_TIMEOUT_MS, notHeld, type GroupMember, type MemberOptions } from './group-member.ts';
+import type { Held } from './held-memory.ts';
 
 type AnyJob = Job<Uint8Array, Uint8Array>;
+
+const NO_CONTENT: Held = { headers: [], keyBytes: null, valueBytes: null };
 
 export class ShareGroupMember implements GroupMember {
   readonly #options: MemberOptions;
@@ -82,7 +85,13 @@ export class ShareGroupMember implements GroupMember {
       outbox.error(TidemarkError.wrap(signal.reason), [id]);
       this.#forget(job);
     });
-    outbox.record({ id, record, deliveryCount });
+    outbox.record({ id, record, deliveryCount, onSent: (sent) => this.#sent(sent) });
+  }
+
+  /** The job stays until the client acknowledges it, but needs only the position of its record. The content would keep its batch in memory. */
+  #sent(record: AnyJob['record']): void {
+    this.#options.credit.freed(record);
+    Object.assign(record, NO_CONTENT);
   }
 
   /** `stored` resolves with false if others get the record. `onLate` then tells the client. */
@@ -98,11 +107,9 @@ export class ShareGroupMember implements GroupMember {
   }
 
   #forget(job: AnyJob): void {
-    const { credit } = this.#options;
     this.#open.delete(this.#jobs.get(job)!);
     this.#jobs.delete(job);
-    credit.finished(1);
-    credit.freed(job.record);
+    this.#options.credit.finished(1);
   }
 }
 
