@@ -69,7 +69,10 @@ const REFUSED: ReadonlySet<string> = new Set([
 ]);
 
 /** The member has started the record. */
-const ATTEMPTS: ReadonlySet<AcknowledgeType> = new Set(['SHARE_ACKNOWLEDGE_TYPE_START', 'SHARE_ACKNOWLEDGE_TYPE_FAIL']);
+const ATTEMPTS: ReadonlySet<AcknowledgeType> = new Set([
+  'SHARE_ACKNOWLEDGE_TYPE_START',
+  'SHARE_ACKNOWLEDGE_TYPE_FAIL',
+]);
 
 export class QueueHistory implements RequestObserver {
   readonly #options: QueueHistoryOptions;
@@ -77,6 +80,8 @@ export class QueueHistory implements RequestObserver {
   /** Acknowledged records, by partition and key, in the order of their acknowledgements. */
   readonly #keys = new Map<string, { readonly offset: number; readonly job: Job }[]>();
   readonly #values = new Map<string, { readonly value: string; readonly job: Job }>();
+  /** The acknowledged records, as `partition:offset`. */
+  readonly positions = new Set<string>();
   deliveries = 0;
   deadLetters = 0;
 
@@ -93,6 +98,7 @@ export class QueueHistory implements RequestObserver {
     // A repeated request does not return the offset.
     if (offset < 0) return;
     const job = this.#job(partition, offset);
+    this.positions.add(`${partition}:${offset}`);
     this.#values.set(job.name, { value, job });
     const key = `${partition} ${this.#options.keyOf(value)}`;
     const known = this.#keys.get(key);
@@ -101,6 +107,8 @@ export class QueueHistory implements RequestObserver {
   }
 
   arrived(_broker: ServingBroker, path: string, request: unknown): ((answer: unknown) => void) | undefined {
+    const { groupId = this.#options.groupId } = request as { readonly groupId?: string };
+    if (groupId !== this.#options.groupId) return undefined;
     const atMs = this.#options.nowMs();
     if (path.endsWith('/ShareFetch')) {
       const { memberId } = request as ShareFetchRequestOutput;
@@ -148,7 +156,15 @@ export class QueueHistory implements RequestObserver {
     let job = this.#jobs.get(name);
     if (job === undefined) {
       job = {
-        ...{ name, deliveries: 0, attempts: 0, counted: undefined, released: new Set<number>(), lock: undefined, finishedMs: undefined },
+        ...{
+          name,
+          deliveries: 0,
+          attempts: 0,
+          counted: undefined,
+          released: new Set<number>(),
+          lock: undefined,
+          finishedMs: undefined,
+        },
         ...{
           isAccepted: false,
           acceptances: 0,
@@ -195,7 +211,11 @@ export class QueueHistory implements RequestObserver {
       report('finished-record-delivered', `${name} for ${memberId}, finished at ${finishedMs} ms`);
     }
     job.deliveries += 1;
-    const isForgotten = counted !== undefined && counted.atMs < askedMs && count <= counted.deliveryCount && !released.has(count);
+    const isForgotten =
+      counted !== undefined &&
+      counted.atMs < askedMs &&
+      count <= counted.deliveryCount &&
+      !released.has(count);
     if (isForgotten || count > deliveryLimit) {
       const before = `${counted?.deliveryCount ?? 0} attempts, limit ${deliveryLimit}`;
       report('delivery-not-counted', `${name} has the delivery count ${count} after ${before}`);
@@ -204,7 +224,11 @@ export class QueueHistory implements RequestObserver {
   }
 
   #checkStarted({ name, attempts }: Job, used: number): void {
-    if (used > attempts) this.#options.report('attempt-not-started', `${name} has used ${used} attempts, but ${attempts} were started`);
+    if (used > attempts)
+      this.#options.report(
+        'attempt-not-started',
+        `${name} has used ${used} attempts, but ${attempts} were started`,
+      );
   }
 
   /**
@@ -231,7 +255,8 @@ export class QueueHistory implements RequestObserver {
   #asked({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
     this.#each(partitions, (job, type, deliveryCount) => {
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') return;
-      if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount)) job.lock = undefined;
+      if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount))
+        job.lock = undefined;
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RELEASE') job.released.add(deliveryCount);
       if (ATTEMPTS.has(type)) job.attempts = Math.max(job.attempts, deliveryCount);
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_REJECT') job.isRejected = true;

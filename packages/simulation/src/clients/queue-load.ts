@@ -3,11 +3,13 @@
 import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
+import { STUCK_JOB_GROUP } from '../cluster/nodes/simulated-settings.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { QueueHistory } from './queue-history.ts';
 import { QueueWorker } from './queue-worker.ts';
+import { STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
 import { TopicChanges } from './topic-changes.ts';
 import { TopicWriter } from './topic-writer.ts';
 
@@ -29,6 +31,8 @@ export interface QueueLoadOptions {
    * not wait. Undefined, also in older saved runs: none.
    */
   readonly largeOneIn?: number | undefined;
+  /** See `StuckJobGroup`. */
+  readonly hasStuckJob?: boolean;
 }
 
 type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
@@ -54,6 +58,7 @@ export class QueueLoad {
   readonly #topics: TopicChanges;
   readonly #writer: TopicWriter;
   readonly #workers: QueueWorker[] = [];
+  #stuckJob: StuckJobGroup | undefined;
   #starts = 0;
   #isCalm = false;
   #isLimited = false;
@@ -103,7 +108,7 @@ export class QueueLoad {
     if (!this.#writer.isDone) return `an acknowledgement for ${JOBS} (${this.#writer.lastFailure})`;
     const blocked = this.#isLimited ? this.#missingSmall() : undefined;
     if (blocked !== undefined) return `${blocked}, while the dead-letter topic rejects larger jobs`;
-    return this.#history.missing ?? this.#unfinished();
+    return this.#history.missing ?? this.#stuckJob?.missing ?? this.#unfinished();
   }
 
   check(): void {
@@ -120,6 +125,17 @@ export class QueueLoad {
     });
     const alter: Alter = (resource, changes) => this.#alter(process, admin, { resource, changes });
     await this.#configure(alter);
+    if (this.#options.hasStuckJob === true) {
+      await alter({ type: 'group', name: STUCK_JOB_GROUP }, STUCK_JOB_SETTINGS);
+      this.#stuckJob = new StuckJobGroup(this.#world, {
+        process,
+        admin,
+        topic: JOBS,
+        jobs: this.#history.positions,
+        isCalm: () => this.#isCalm,
+        isComplete: () => this.#isCalm && this.#writer.isDone,
+      });
+    }
     if (this.#options.largeOneIn !== undefined) void this.#limitDeadLetters(process, alter);
     void this.#audit();
     for (let at = 0; at < this.#options.workers; at++) this.#startWorker();

@@ -39,6 +39,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['delivery-not-counted'],
   },
   {
+    name: 'finished records stay in an index if an earlier one is unfinished',
+    file: 'queue/dist/inspection.js',
+    find: 'this.#expirations?.finished(first, last);',
+    replace: 'if (first === this.#states.start) this.#expirations?.finished(first, last);',
+    expected: ['liveness'],
+  },
+  {
+    name: 'a resend ignores the limit of the stored state',
+    file: 'queue/dist/share-partition.js',
+    find: 'stored + added <= limit',
+    replace: 'true',
+    expected: ['share-state-too-large'],
+  },
+  {
     name: 'the lock of a record does not expire',
     file: 'queue/dist/holds.js',
     find: 'this.#open(member, deadlineMs)',

@@ -74,6 +74,8 @@ export const checkerNames = [
   'delivery-not-counted',
   /** A record has used up an attempt although no member had started it. */
   'attempt-not-started',
+  /** A resend was accepted although the stored state of the share partition was at its limit. */
+  'share-state-too-large',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */

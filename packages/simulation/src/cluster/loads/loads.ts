@@ -132,7 +132,7 @@ function drawCopies(prng: SimPrng): CopyLoadOptions {
 }
 
 function drawQueue(prng: SimPrng): QueueLoadOptions {
-  return {
+  const options = {
     workers: 1 + prng.below(3),
     partitions: 1 + prng.below(2),
     pauseMs: 15 + prng.below(50),
@@ -142,6 +142,8 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     keys: [0, 0, 3][prng.below(3)]!,
     largeOneIn: prng.chance(2) ? 3 : undefined,
   };
+  // A third of the runs.
+  return { ...options, hasStuckJob: options.pauseMs % 3 === 0 };
 }
 
 function drawLater(prng: SimPrng): ScheduleLoadOptions {

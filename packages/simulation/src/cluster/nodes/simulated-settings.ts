@@ -22,6 +22,10 @@ const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
+export const STUCK_JOB_GROUP = 'stuck-job';
+/** Small enough for the few jobs of a run. */
+export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 2_000 } as const;
+
 export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
   const usual = nodeSettings(configOf(env, variant));
   const expiry = variant.hasOutages ? outageExpiry : undefined;
@@ -93,6 +97,10 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
       commitTimeout: { ...usual.shares.commitTimeout, ms: 400 },
       // Shorter than a lock, so that no delivery is confirmed after its lock has expired.
       writeTimeoutMs: 500,
+      settings: (image, groupId) => {
+        const settings = usual.shares.settings(image, groupId);
+        return groupId === STUCK_JOB_GROUP ? { ...settings, ...STUCK_JOB_LIMITS } : settings;
+      },
     },
     schedules: {
       settings: { ...usual.schedules.settings, maxDeliveryRecords: 5 },
