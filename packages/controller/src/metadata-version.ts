@@ -18,6 +18,8 @@ export const formatLevels = {
   quorumRecovery: 2,
   /** Leaders send no follower across a tombstone or marker that compaction has removed. Until then, followers look for gaps themselves. */
   purgeCheck: 2,
+  /** The request by which the coordinator of a share state makes the leader expire records and write dead letters without a member. */
+  shareActivations: 2,
   /** The metadata records that remember the names of deleted topics. */
   deletedTopics: 2,
   /** The request with which followers get the retention floors of their leader. */

@@ -169,6 +169,14 @@ export class SharePartition {
     return endOffset < this.#changeableTo ? Math.max(endOffset, start) : undefined;
   }
 
+  /** Whether to inspect records only so that they expire in time. That may use a quarter of each limit. */
+  get canInspectAhead(): boolean {
+    const { maxStoredBatches, maxIndexBytes } = this.settings;
+    return (
+      4 * this.#inspection.countBatches() < maxStoredBatches && 4 * this.#inspection.sizeBytes < maxIndexBytes
+    );
+  }
+
   get #nextUnread(): number | undefined {
     const { maxStoredBatches, maxIndexBytes } = this.settings;
     const inspection = this.#inspection;

@@ -44,6 +44,7 @@ export const requestKinds = {
   shareStarts: 13,
   schedules: 14,
   internalWrites: 15,
+  shareActivations: 24,
   supportedLevel: 30,
   diskHang: 37,
   verifyReplica: 38,

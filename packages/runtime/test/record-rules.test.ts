@@ -1,8 +1,8 @@
 // Groups that do not get all records, or not in any order.
 
-import { encodeUtf8, groupConfigOf, resolveConfig, brokerConfigs } from '@tidemark/core';
+import { encodeUtf8, groupConfigOf, resolveConfig, brokerConfigs, type PartitionIndex } from '@tidemark/core';
 import { BatchBuilder, RecordCursor, type Codecs, type RecordHeader } from '@tidemark/record';
-import { shareGroupSettings } from '@tidemark/runtime';
+import { shareGroupSettings, type ShareStateSummary } from '@tidemark/runtime';
 import { expect } from 'chai';
 import { at, from } from './replica-node.ts';
 import { ShareNode } from './share-node.ts';
@@ -128,6 +128,38 @@ describe('a share group', () => {
       }
     }
     expect(letters).deep.equal(['0', '2', '3']);
+  });
+
+  it('gives up expired records without any member, also after a restart', async () => {
+    configure(node, { 'share.expiration.enable': 'true' });
+    const inMs = (ms: number) => ({ 'tidemark.expire.at': String(node.clock.wallMs() + ms) });
+    await node.produce('t', records({}, inMs(5_000), inMs(60_000)));
+    await node.clock.advance(5_100);
+    expect([...node.shares.countsByGroup('droppedCount')]).deep.equal([['g', 1]]);
+    await node.restart();
+    await node.clock.advance(60_000);
+    expect([...node.shares.countsByGroup('droppedCount')]).deep.equal([['g', 1]]);
+    expect(await node.took('x')).equal('0-0 #1');
+  });
+
+  it('gets its dead letters from a new leader without any member', async () => {
+    configure(node, { 'errors.deadletterqueue.topic.name': 'dead', 'share.delivery.count.limit': '2' });
+    const startOffset = async (): Promise<unknown> => {
+      await node.clock.advance(40_000);
+      const id = { groupId: 'g', topicId: node.topicId, partition: 0 as PartitionIndex };
+      return ((await node.clock.settle(node.states.summary(id))) as ShareStateSummary).startOffset;
+    };
+    await node.produce('t', records({}, {}));
+    await node.took('x');
+    await node.say('x', 'reject', 0);
+    await node.say('x', 'fail', 1);
+    await node.restart();
+    node.errors.length = 0;
+    await node.createTopic('dead');
+    expect(await startOffset()).equal(1);
+    expect(await node.took('x')).equal('1-1 #2');
+    await node.restart();
+    expect(await startOffset()).equal(2);
   });
 
   it('gives up records that are older than its limit', async () => {

@@ -17,6 +17,7 @@ import {
   defaultCoordinatorLimits,
   InternalProducer,
   RecordInspector,
+  ShareActivator,
   SharePartitions,
   ShareStateCoordinator,
   ShareStates,
@@ -47,6 +48,7 @@ export class ShareNode extends ReplicaNode {
   readonly bugs: unknown[] = [];
   readonly policy = new TestPolicy();
   #partitions: SharePartitions | undefined;
+  #activator: ShareActivator | undefined;
   #states: ShareStates | undefined;
   #coordinator: ShareStateCoordinator | undefined;
 
@@ -111,9 +113,17 @@ export class ShareNode extends ReplicaNode {
       ...{ deadLetters, writeTimeoutMs: WRITE_TIMEOUT_MS, maxWaitingFetches: 100 },
     });
     this.#partitions.follow();
+    this.#activator = new ShareActivator({
+      ...shared,
+      requests,
+      coordinator: this.#coordinator,
+      partitions: this.#partitions,
+      settings: () => this.settings,
+    });
   }
 
   override async close(): Promise<void> {
+    await this.#activator!.close();
     this.#states!.close();
     await this.clock.settle(Promise.all([this.#partitions!.close(), this.#coordinator!.close()]));
     await super.close();

@@ -127,6 +127,11 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return this.#states.committed(shareStateKey(id)).get(STATE);
   }
 
+  /** All committed states. */
+  *states(): Generator<ShareSnapshot & { readonly id: SharePartitionId }> {
+    for (const key of this.#states.committedOwners()) yield this.#states.committed(key).get(STATE)!;
+  }
+
   /** Deletes the states of topics that do not exist. Call it again while it returns records. */
   deleteMissing(exists: (topicId: TopicId) => boolean, maxRecords: number): ShareStateOutput {
     if (this.#serving !== 'active') return NO_OUTPUT;

@@ -11,6 +11,7 @@ import type { ProducerIds } from '../producer-ids.ts';
 import {
   DeadLetterWriter,
   RecordInspector,
+  ShareActivator,
   ShareMembers,
   SharePartitions,
   ShareStateCoordinator,
@@ -60,6 +61,7 @@ export interface TransactionParts {
 export interface ShareParts {
   /** The share partitions that this broker serves. */
   readonly sharePartitions: SharePartitions;
+  readonly shareActivator: ShareActivator;
   readonly shareMembers: ShareMembers;
   /** The stored states of all share partitions. */
   readonly shareStates: ShareStates;
@@ -351,5 +353,12 @@ export function shareParts(
     ...shared,
     check: (groupId, memberId) => groups.checkShareMember(groupId, memberId),
   });
-  return { sharePartitions, shareMembers, shareStates, shareStateCoordinator };
+  const shareActivator = new ShareActivator({
+    ...shared,
+    coordinator: shareStateCoordinator,
+    partitions: sharePartitions,
+    settings: (groupId) => shares.settings(metadata.image, groupId),
+    onError,
+  });
+  return { sharePartitions, shareMembers, shareStates, shareStateCoordinator, shareActivator };
 }

@@ -234,6 +234,7 @@ async function closeTransactions(parts: TransactionParts | undefined): Promise<v
 }
 
 async function closeShares(parts: ShareParts | undefined): Promise<void> {
+  await parts?.shareActivator.close();
   await parts?.sharePartitions.close();
   parts?.shareStates.close();
   await parts?.shareStateCoordinator.close();

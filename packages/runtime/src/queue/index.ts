@@ -1,4 +1,5 @@
 export { DeadLetterWriter, type DeadLetterWriterOptions } from './dead-letter-writer.ts';
+export { ShareActivator, type ShareActivatorOptions } from './share-activator.ts';
 export { ShareMembers, type ShareMembersOptions } from './share-members.ts';
 export { sizeOf as sizeOfDeliveries, type ShareFetchAnswer, type ShareFetchRequest } from './share-fetch.ts';
 export { SharePartitionLeader, type Delivery } from './share-partition-leader.ts';

@@ -64,10 +64,21 @@ export class RecordReader {
   }
 
   /** With priorities, later records may have to be delivered first. */
-  async lookAhead(records: SharePartition, maxBytes: number): Promise<void> {
-    const { partition, settings, clock } = this.#options;
+  lookAhead(records: SharePartition, maxBytes: number): Promise<void> {
+    return this.#inspectWhile(() => this.#options.settings().rules?.agingMs !== undefined, records, maxBytes);
+  }
+
+  /** Records expire only after they were inspected. */
+  findExpiring(records: SharePartition, maxBytes: number): Promise<void> {
+    const isNeeded = (): boolean =>
+      this.#options.settings().rules?.expiration !== undefined && records.canInspectAhead;
+    return this.#inspectWhile(isNeeded, records, maxBytes);
+  }
+
+  async #inspectWhile(isNeeded: () => boolean, records: SharePartition, maxBytes: number): Promise<void> {
+    const { partition, clock } = this.#options;
     const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;
-    while (settings().rules?.agingMs !== undefined && clock.monotonicMs() < endMs) {
+    while (isNeeded() && clock.monotonicMs() < endMs) {
       const offset = records.inspectFrom;
       if (offset === undefined || offset >= this.endOffset) return;
       const outcome = await this.read(offset, maxBytes);

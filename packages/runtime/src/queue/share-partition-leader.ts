@@ -127,6 +127,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Members that wait for records, in the order of their requests. */
   readonly #waiting = new Set<() => void>();
   #usedAtMs: number;
+  #isActivating = false;
   /** Number of times that records may have become available. */
   availabilities = 0;
 
@@ -251,6 +252,17 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (error !== undefined) return error;
     this.#redelivered.push(...records.finishedOf(offsets));
     return this.#stored();
+  }
+
+  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire. */
+  async activate(): Promise<void> {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    if (this.#isActivating) return;
+    this.#isActivating = true;
+    await this.#loaded;
+    while (this.#ended === undefined && (await this.#inTurn(() => this.#findExpiring())))
+      await this.#pauses.wait(1);
+    this.#isActivating = false;
   }
 
   /** Does not change the state of the record. */
@@ -420,6 +432,18 @@ export class SharePartitionLeader implements PartitionWatcher {
     const result = this.#turn.then(read);
     this.#turn = result;
     return result;
+  }
+
+  /** Returns false if there is nothing to inspect at the moment. */
+  async #findExpiring(): Promise<boolean> {
+    const records = this.#records!;
+    records.settings = this.#settings;
+    const before = records.inspectFrom;
+    await this.#reader.findExpiring(records, READ_BYTES);
+    if (records.inspectFrom === before) return false;
+    records.tick(this.#time);
+    this.#unlocked();
+    return true;
   }
 
   async #read(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {

@@ -3,7 +3,7 @@
 // Contract: call `follow` before the replica manager opens its partitions.
 
 import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
-import type { Acknowledgement, Departure, SharePartitionStatus } from '@tidemark/queue';
+import type { Acknowledgement, Departure, SharePartitionId, SharePartitionStatus } from '@tidemark/queue';
 import type { LeadershipListener, Partition } from '../partition.ts';
 import { PeriodicTask } from '../periodic-task.ts';
 import type { LeadingReplica } from '../replica/leading-replica.ts';
@@ -138,6 +138,14 @@ export class SharePartitions implements LeadershipListener {
     if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
     const leader = this.find(groupId, address);
     return isFailure(leader) ? leader : leader.redeliver(offsets);
+  }
+
+  /** See `SharePartitionLeader.activate`. Does not wait. */
+  activate({ groupId, topicId, partition }: SharePartitionId): Failure | undefined {
+    const leader = this.find(groupId, { topic: undefined, topicId, partition });
+    if (isFailure(leader)) return leader;
+    leader.activate().catch(this.#options.onFatal);
+    return undefined;
   }
 
   /** The state of one record. RESOURCE_NOT_FOUND if the group does not consume the partition. */

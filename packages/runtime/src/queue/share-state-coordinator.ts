@@ -38,6 +38,10 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
     return this.refusal() ?? this.#shard.describe(id);
   }
 
+  states(): ReturnType<ShareStateShard['states']> | readonly [] {
+    return this.refusal() === undefined ? this.#shard.states() : [];
+  }
+
   async deleteMissing(exists: (topicId: TopicId) => boolean): Promise<void> {
     await this.writeAll((_time, max) => this.#shard.deleteMissing(exists, max), MAX_RECORDS_PER_WRITE);
   }
@@ -80,6 +84,11 @@ export class ShareStateCoordinator {
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
     const found = this.#coordinator.find(shareStateKey(id));
     return isFailure(found) ? found : found.describe(id);
+  }
+
+  /** The committed states of all partitions that this broker serves. */
+  *states(): ReturnType<ShareStateShard['states']> {
+    for (const served of this.#coordinator.partitions) yield* served.states();
   }
 
   get status(): CoordinatorStatus {
