@@ -3,6 +3,7 @@ import type { SpanContext } from '@opentelemetry/api';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { RecordCursor, RecordHeader } from '@tidemark/record';
 import { bytesDeserializer, type Deserializer } from '../serializers.ts';
+import { thrownText } from '../thrown-text.ts';
 import { traceContextIn } from '../trace-context.ts';
 
 const NO_HEADERS: readonly RecordHeader[] = [];
@@ -86,7 +87,7 @@ export class ConsumerRecord<K, V> {
     try {
       return deserializer(bytes, this.topic);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = thrownText(cause);
       const at = `${partitionName(this.topic, this.partition)}@${this.offset}`;
       throw new TidemarkError('INVALID_RECORD', `the ${what} of ${at} cannot be deserialized: ${reason}`, {
         cause,

@@ -1,6 +1,7 @@
 // Calls the serializers of the application, which may throw anything.
 import { TidemarkError } from '@tidemark/core';
 import type { Serializer } from '../serializers.ts';
+import { thrownText } from '../thrown-text.ts';
 
 export function serialized<T>(
   serializer: Serializer<T>,
@@ -17,7 +18,7 @@ export function serialized<T>(
 }
 
 export function notSerializable(topic: string, cause: unknown): TidemarkError {
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const why = thrownText(cause);
   const text = `a record for topic "${topic}" cannot be serialized: ${why}`;
   return new TidemarkError('INVALID_RECORD', text, { cause });
 }

@@ -217,7 +217,7 @@ export class Acknowledger {
       if (refused !== undefined) throw refused;
       for (const [at, part] of parts.entries()) {
         const error = errorFromDetail(answer.results[at]?.error);
-        if (error === undefined) this.#stored(part, sentMs + answer.lockDurationMs);
+        if (error === undefined) this.#stored(part, sentMs, answer.lockDurationMs);
         else if (part.length > 1 && SPOILED.has(error.error)) {
           const half = part.length >> 1;
           const isFirstDone = await this.#request(leader, [part.slice(0, half)]);
@@ -231,10 +231,13 @@ export class Acknowledger {
     return isDone;
   }
 
-  /** `lockedUntilMs` applies to renewed locks. */
-  #stored(part: readonly Acknowledgement[], lockedUntilMs: number): void {
+  /** `lockMs` applies to renewed locks. */
+  #stored(part: readonly Acknowledgement[], sentMs: number, lockMs: number): void {
     for (const { type, records, settle } of part) {
-      if (type === 'renew') records.lockedUntilMs = lockedUntilMs;
+      if (type === 'renew') {
+        records.lockMs = lockMs;
+        records.lockedUntilMs = sentMs + lockMs;
+      }
       settle();
     }
   }

@@ -1,8 +1,10 @@
 // A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { thrownText } from '../thrown-text.ts';
 import type { AcknowledgeType, Acknowledger, FailureDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
+import { lockController } from './lock-signal.ts';
 import { nameOfLocked, type LockedRecords } from './locked-records.ts';
 
 export interface JobContext<K, V> {
@@ -28,6 +30,8 @@ export interface FailOptions extends RejectOptions {
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
 /** In UTF-16 code units, which take up to 3 bytes. The broker accepts 4,096 bytes. */
 const MAX_REASON = 1_000;
+/** The signal is aborted this part of the lock time before the lock expires, because timers can be late and clocks differ. */
+const LOCK_MARGIN = 0.05;
 
 /**
  * A record that only this consumer processes at the moment. Call exactly one of `accept`, `fail`, `release` and `reject`. They resolve with true when
@@ -41,9 +45,11 @@ export class Job<K, V> {
   readonly #context: JobContext<K, V>;
   readonly #locked: LockedRecords;
   /** Created on first use, because that takes time. */
-  #lost: AbortController | undefined;
-  #lostBy: TidemarkError | undefined;
-  #renewal: Timer | undefined;
+  #controller: AbortController | undefined;
+  /** Why others can get the record. */
+  #abortedBy: TidemarkError | undefined;
+  /** For the next renewal, and then for the end of the lock. */
+  #timer: Timer | undefined;
   #renewedUntilMs: number;
   #result: AcknowledgeType | undefined;
 
@@ -57,11 +63,27 @@ export class Job<K, V> {
     this.#renewLater();
   }
 
-  /** Aborted when the lock is lost, so that others can get the record. */
+  /**
+   * Aborted before others can get the record: shortly before the lock expires without a renewal, when the group has removed the consumer, and when
+   * `close` stops waiting for the job. Not after the job is acknowledged. If the application blocks the event loop, listeners are called late, but `aborted`
+   * and `throwIfAborted()` are up to date.
+   */
   get signal(): AbortSignal {
-    this.#lost ??= new AbortController();
-    if (this.#lostBy !== undefined) this.#lost.abort(this.#lostBy);
-    return this.#lost.signal;
+    if (this.#controller === undefined) {
+      this.#controller = lockController(() => this.#checkLock());
+      if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy);
+    }
+    return this.#controller.signal;
+  }
+
+  /** The application has the signal, and it is aborted. It may therefore have stopped early. @internal */
+  get wasInterrupted(): boolean {
+    return this.#controller !== undefined && this.#abortedBy !== undefined;
+  }
+
+  /** The member that holds the lock. @internal */
+  get memberId(): string {
+    return this.#locked.memberId;
   }
 
   get isAcknowledged(): boolean {
@@ -98,24 +120,28 @@ export class Job<K, V> {
    */
   async renew(): Promise<boolean> {
     const { clock, maxProcessingMs } = this.#context;
-    if (this.#result !== undefined) return false;
+    this.#checkLock();
+    if (this.#result !== undefined || this.#abortedBy !== undefined) return false;
     this.#renewedUntilMs = clock.monotonicMs() + maxProcessingMs;
     return this.#renew();
   }
 
-  /** Stops renewing the lock, because the consumer is closed. @internal */
-  abandon(): void {
-    this.#renewal?.cancel();
+  /** Stops renewing the lock and aborts the signal. @internal */
+  abandon(why: string): void {
+    if (this.#result !== undefined) return;
+    this.#lose(new TidemarkError('INVALID_RECORD_STATE', `${nameOfLocked(this.#locked)}: ${why}`));
   }
 
-  #end(type: AcknowledgeType, details: FailureDetails = {}): Promise<boolean> {
+  #end(type: AcknowledgeType, { retryDelayMs, reason }: FailureDetails = {}): Promise<boolean> {
     if (this.#result !== undefined) {
       const text = `${nameOfLocked(this.#locked)}: ${type}() was called after ${this.#result}()`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
+    // JavaScript callers may pass anything, such as an error.
+    const text = reason === undefined ? undefined : thrownText(reason).slice(0, MAX_REASON);
     this.#result = type;
-    this.#renewal?.cancel();
-    return this.#send(type, { ...details, reason: details.reason?.slice(0, MAX_REASON) });
+    this.#timer?.cancel();
+    return this.#send(type, { retryDelayMs, reason: text });
   }
 
   async #send(type: AcknowledgeType, details: FailureDetails): Promise<boolean> {
@@ -128,33 +154,56 @@ export class Job<K, V> {
 
   /** The broker needs some time to store the renewal, so it begins after half of the lock time. */
   #renewLater(): void {
-    const { clock } = this.#context;
     const { lockedUntilMs, lockMs } = this.#locked;
-    const delayMs = Math.max(0, lockedUntilMs - lockMs / 2 - clock.monotonicMs());
-    this.#renewal?.cancel();
-    this.#renewal = clock.setTimer(Math.ceil(delayMs), () => {
-      if (clock.monotonicMs() < this.#renewedUntilMs) void this.#renew();
-      else this.#renewal = clock.setTimer(Math.ceil(lockMs / 2), () => this.#lose(this.#tookTooLong()));
+    this.#setTimer(lockedUntilMs - lockMs / 2, () => {
+      this.#checkLock();
+      if (this.#abortedBy !== undefined) return;
+      // A renewal can wait for its response for longer than the lock lasts.
+      this.#setTimer(this.#safeUntilMs, () => this.#expire());
+      if (this.#context.clock.monotonicMs() < this.#renewedUntilMs) void this.#renew();
     });
+  }
+
+  #setTimer(atMs: number, callback: () => void): void {
+    const { clock } = this.#context;
+    this.#timer?.cancel();
+    this.#timer = clock.setTimer(Math.ceil(Math.max(0, atMs - clock.monotonicMs())), callback);
   }
 
   async #renew(): Promise<boolean> {
     const error = await this.#context.acknowledger.send(this.#locked, 'renew');
     // The result of the job replaces the renewal.
     if (this.#result !== undefined) return error === undefined;
-    if (error === undefined) this.#renewLater();
-    else this.#lose(error);
-    return error === undefined;
+    if (error !== undefined) this.#lose(error);
+    if (this.#abortedBy !== undefined) return false;
+    this.#renewLater();
+    return true;
+  }
+
+  get #safeUntilMs(): number {
+    const { lockedUntilMs, lockMs } = this.#locked;
+    return lockedUntilMs - lockMs * LOCK_MARGIN;
+  }
+
+  #checkLock(): void {
+    if (this.#result !== undefined || this.#abortedBy !== undefined) return;
+    if (this.#context.clock.monotonicMs() >= this.#safeUntilMs) this.#expire();
+  }
+
+  #expire(): void {
+    const { clock, maxProcessingMs } = this.#context;
+    this.abandon(
+      clock.monotonicMs() >= this.#renewedUntilMs
+        ? `the job took longer than ${maxProcessingMs} ms (maxProcessingMs)`
+        : 'the lock could not be renewed in time: the broker did not respond, or the application blocked the event loop',
+    );
   }
 
   #lose(error: TidemarkError): void {
-    this.#lostBy = error;
-    this.#lost?.abort(error);
+    if (this.#abortedBy !== undefined) return;
+    this.#timer?.cancel();
+    this.#abortedBy = error;
+    this.#controller?.abort(error);
     this.#context.onEnd(this);
-  }
-
-  #tookTooLong(): TidemarkError {
-    const text = `${nameOfLocked(this.#locked)}: the job took longer than ${this.#context.maxProcessingMs} ms (maxProcessingMs)`;
-    return new TidemarkError('INVALID_RECORD_STATE', text);
   }
 }

@@ -8,8 +8,8 @@ export interface RecordLock extends TopicPartition {
   readonly topicId: string;
   /** The member that holds the lock. */
   readonly memberId: string;
-  /** How long a lock lasts, in ms. */
-  readonly lockMs: number;
+  /** How long a lock lasts, in ms. A renewal can change it. */
+  lockMs: number;
   /** When the lock expires, on the monotonic clock. The broker may end it a little earlier. */
   lockedUntilMs: number;
 }

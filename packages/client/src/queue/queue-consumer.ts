@@ -14,6 +14,7 @@ import type { Bytes, Deserializer } from '../serializers.ts';
 import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { requireItems } from '../settings/option-lists.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
+import { thrownText } from '../thrown-text.ts';
 import { Acknowledger } from './acknowledger.ts';
 import { Job, type JobContext } from './job.ts';
 import { runJobs, type JobHandler, type QueueRunOptions } from './queue-run.ts';
@@ -133,8 +134,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
 
   /**
    * Passes each job to the handler, up to `concurrency` at the same time. When the handler returns, the job is accepted, and when it throws, the attempt
-   * has failed and `onError` gets the error and the job. The handler can also acknowledge the job itself. Resolves after an abort or `close()`, once running
-   * handlers have finished.
+   * has failed and `onError` gets the error and the job. The handler can also acknowledge the job itself. If it returns after `job.signal`
+   * was aborted, it may have stopped early, so the job is not accepted. Resolves after an abort or `close()`, once running handlers have finished.
    */
   async run(handler: JobHandler<K, V>, options: QueueRunOptions = {}): Promise<void> {
     const run = runJobs({
@@ -158,7 +159,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
 
   /**
    * Returns records to the group that the application has not received, waits for the handlers of `run` and for acknowledgements, leaves the group and
-   * closes the connections. Others then get the records of jobs that are not acknowledged; these attempts count. Idempotent.
+   * closes the connections. Jobs that are not acknowledged by then have their signal aborted, and others get them; these attempts count. Idempotent.
    *
    * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
    */
@@ -190,7 +191,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#unknown.want([]);
     await settledWithin(clock, [this.#fetcher.close(), ...this.#runs], leftMs());
     await this.#acknowledger.idle(leftMs());
-    for (const job of this.#open) job.abandon();
+    for (const job of this.#open) job.abandon('the consumer was closed before the job had ended');
     await this.#acknowledger.leave(this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
     metadata.close();
@@ -211,6 +212,9 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
       onAssigned: (memberId, partitions) => {
         this.#acknowledger.memberId = memberId;
+        for (const job of this.#open) {
+          if (job.memberId !== memberId) job.abandon('the group has removed this consumer');
+        }
         this.#fetcher.assign(memberId, partitions);
       },
       onFailed: (error) => {
@@ -260,7 +264,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
 }
 
 function warnOfError(error: unknown, job?: Job<unknown, unknown>): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = thrownText(error);
   const { topic, partition, offset } = job?.record ?? {};
   const place = job === undefined ? '' : `the handler failed for ${topic}:${partition}:${offset}: `;
   process.emitWarning(place + text, 'QueueConsumerWarning');

@@ -1,5 +1,6 @@
 // Implements `queue.run`: passes jobs to a handler, several at the same time.
 import { TidemarkError } from '@tidemark/core';
+import { thrownText } from '../thrown-text.ts';
 import type { Job } from './job.ts';
 
 export interface QueueRunOptions {
@@ -61,10 +62,9 @@ async function handle<K, V>(
   try {
     await handler(job);
     // Not awaited, so that the results of several jobs are sent together.
-    if (!job.isAcknowledged) void job.accept();
+    if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
   } catch (error) {
-    if (!job.isAcknowledged)
-      void job.fail({ reason: error instanceof Error ? error.message : String(error) });
+    if (!job.isAcknowledged) void job.fail({ reason: thrownText(error) });
     onError(error, job);
   }
 }

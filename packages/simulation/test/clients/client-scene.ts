@@ -1,0 +1,88 @@
+// Three production brokers on simulated time, for tests of applications. Nothing fails unless the test says so.
+import { Admin, Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
+import { ClientNetwork } from '../../src/clients/client-network.ts';
+import { ClientProcess } from '../../src/clients/client-process.ts';
+import { productionNodes } from '../../src/cluster/nodes/production-node.ts';
+import { SimWorld } from '../../src/cluster/nodes/sim-world.ts';
+import { drawnBy } from '../../src/cluster/run-seed.ts';
+
+const SEED = 1;
+
+export class ClientScene {
+  readonly #world: SimWorld;
+  readonly network: ClientNetwork;
+  /** The process of the test itself. */
+  readonly main: ClientProcess;
+  readonly admin: Admin;
+
+  private constructor() {
+    const { commands, records, groups } = drawnBy(SEED).loads;
+    const factory = productionNodes(SEED, { commands, records, groups });
+    this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
+    this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
+    this.main = this.process('main');
+    this.admin = new Admin(this.main.options);
+  }
+
+  static async run(story: (scene: ClientScene) => Promise<void>): Promise<void> {
+    const scene = new ClientScene();
+    const { clock, hosts, violations } = scene.#world;
+    for (const host of hosts) host.start();
+    await clock.advance(2_000);
+    await clock.settle(story(scene), 100_000);
+    if (violations.first !== undefined) throw new Error(JSON.stringify(violations.first));
+  }
+
+  get nowMs(): number {
+    return this.#world.clock.monotonicMs();
+  }
+
+  process(name: string): ClientProcess {
+    return new ClientProcess(this.#world, this.network, name, this.#world.prng.fork(name));
+  }
+
+  /** Cuts a process off from all brokers, until `network.heal()`. */
+  isolate(name: string): void {
+    for (const address of this.network.addresses) this.network.cut(name, address);
+  }
+
+  pause(ms: number): Promise<void> {
+    return this.main.pause(ms);
+  }
+
+  async until(isTrue: () => unknown): Promise<void> {
+    const endMs = this.nowMs + 60_000;
+    while (!(await isTrue())) {
+      if (this.nowMs > endMs) throw new Error(`not within a minute: ${isTrue.toString()}`);
+      await this.pause(20);
+    }
+  }
+
+  async configureGroup(name: string, changes: Readonly<Record<string, string>>): Promise<void> {
+    const [altered] = await this.admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
+    if (altered?.error !== undefined) throw altered.error;
+  }
+
+  /** The committed records of a topic. */
+  async records(topic: string): Promise<readonly ConsumerRecord<Uint8Array, string>[]> {
+    const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;
+    const consumer = new Consumer({ ...this.main.options, config, valueDeserializer: stringDeserializer });
+    await consumer.assignAll([topic]);
+    const records: ConsumerRecord<Uint8Array, string>[] = [];
+    for (;;) {
+      const polled = await consumer.poll({ timeoutMs: 500 });
+      if (polled.length === 0) break;
+      records.push(...polled);
+    }
+    await consumer.close();
+    return records;
+  }
+
+  async values(topic: string): Promise<readonly (string | null)[]> {
+    return (await this.records(topic)).map(({ value }) => value);
+  }
+}
+
+/** The text of the error with which the promise rejects. */
+export const failureOf = (promise: Promise<unknown>): Promise<string> =>
+  promise.then(() => 'no error', String);

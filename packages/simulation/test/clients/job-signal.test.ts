@@ -1,0 +1,140 @@
+// A job's signal is aborted before another worker gets the job, and a handler can throw anything.
+import { Producer, QueueConsumer, type Job, type QueueConsumerOptions } from '@tidemark/client';
+import { expect } from 'chai';
+import { ClientScene } from './client-scene.ts';
+
+const LOCK_MS = 8_000;
+type AnyJob = Job<Uint8Array, Uint8Array>;
+
+async function prepare(scene: ClientScene, count = 1): Promise<void> {
+  await scene.admin.createTopic({ name: 'jobs', partitions: 1 });
+  await scene.configureGroup('workers', {
+    'share.auto.offset.reset': 'earliest',
+    'share.record.lock.duration.ms': `${LOCK_MS}`,
+  });
+  const producer = new Producer(scene.main.options);
+  for (let at = 0; at < count; at++) await producer.send({ topic: 'jobs', value: `${at}` });
+}
+
+function worker(
+  scene: ClientScene,
+  name: string,
+  options: Partial<QueueConsumerOptions> = {},
+): QueueConsumer {
+  const ignore = (): void => undefined;
+  return new QueueConsumer({
+    ...scene.process(name).options,
+    groupId: 'workers',
+    topics: ['jobs'],
+    onError: ignore,
+    onLate: ignore,
+    ...options,
+  });
+}
+
+async function take(consumer: QueueConsumer): Promise<AnyJob> {
+  const { value } = await consumer.jobs().next();
+  return value!;
+}
+
+/** Does not read `aborted`, which would check the lock. */
+function abortsOf({ signal }: AnyJob): readonly string[] {
+  const reasons: string[] = [];
+  signal.addEventListener('abort', () => reasons.push(String(signal.reason)));
+  return reasons;
+}
+
+describe('the signal of a job', () => {
+  it('is not aborted while the lock is renewed, or by accept', () =>
+    ClientScene.run(async (scene) => {
+      await prepare(scene);
+      const job = await take(worker(scene, 'first'));
+      await scene.pause(2 * LOCK_MS);
+      expect(await job.accept()).to.equal(true);
+      await scene.pause(LOCK_MS);
+      expect(job.signal.aborted).to.equal(false);
+    }));
+
+  it('is aborted when close stops waiting, and the handler that then returns has not completed the job', () =>
+    ClientScene.run(async (scene) => {
+      await prepare(scene);
+      const first = worker(scene, 'first');
+      let reasons: readonly string[] | undefined;
+      const running = first.run((job) => {
+        reasons = abortsOf(job);
+        return new Promise<unknown>((resolve) => job.signal.addEventListener('abort', resolve));
+      });
+      await scene.until(() => reasons);
+      await first.close({ timeoutMs: 1_000 });
+      await running;
+      expect(reasons!.join()).to.contain('the consumer was closed');
+      expect((await take(worker(scene, 'second'))).deliveryCount).to.equal(2);
+    }));
+
+  it('is aborted before the lock expires if the worker has no contact', () =>
+    ClientScene.run(async (scene) => {
+      await prepare(scene);
+      const reasons = abortsOf(await take(worker(scene, 'first')));
+      scene.isolate('first');
+      await take(worker(scene, 'second'));
+      expect(reasons.join()).to.contain('could not be renewed in time');
+    }));
+
+  it('is aborted when the worker hears that the group has removed it', () =>
+    ClientScene.run(async (scene) => {
+      await prepare(scene);
+      await scene.configureGroup('workers', { 'share.record.lock.duration.ms': '60000' });
+      const reasons = abortsOf(await take(worker(scene, 'first')));
+      scene.isolate('first');
+      await scene.pause(5_000);
+      scene.network.heal();
+      await scene.pause(5_000);
+      expect(reasons.join()).to.contain('the group has removed this consumer');
+    }));
+
+  it('is up to date after the event loop was blocked', () =>
+    ClientScene.run(async (scene) => {
+      await prepare(scene, 2);
+      const { clock } = scene.process('clock');
+      let blockedMs = 0;
+      const first = worker(scene, 'first', {
+        clock: {
+          wallMs: () => clock.wallMs(),
+          monotonicMs: () => clock.monotonicMs() + blockedMs,
+          setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+        },
+      });
+      const [{ signal: one }, { signal: other }] = [await take(first), await take(first)];
+      blockedMs = LOCK_MS;
+      expect(one.aborted).to.equal(true);
+      expect(() => other.throwIfAborted()).to.throw('blocked the event loop');
+    }));
+});
+
+describe('the reason of a failed job', () => {
+  it('can be any value', () =>
+    ClientScene.run(async (scene) => {
+      const odd: readonly unknown[] = [
+        Object.assign(new Error(), { message: { email: 'is missing' } }),
+        Object.create(null),
+        Symbol('odd'),
+        Object.defineProperty(new Error(), 'message', { get: (): never => expect.fail() }),
+      ];
+      await prepare(scene, odd.length);
+      await scene.admin.createTopic({ name: 'dead' });
+      await scene.configureGroup('workers', { 'errors.deadletterqueue.topic.name': 'dead' });
+      void worker(scene, 'first').run((job) => {
+        const thrown = odd[job.record.offset];
+        if (job.deliveryCount === 1) throw thrown;
+        return job.deliveryCount === 2
+          ? job.fail({ reason: thrown as string })
+          : job.reject({ reason: thrown as string });
+      });
+      await scene.pause(2_000);
+      const messages = (await scene.records('dead')).map((record) =>
+        Buffer.from(record.header('__dlq.errors.message')!).toString(),
+      );
+      expect(messages).to.have.length(odd.length);
+      expect(messages.join()).to.contain("{ email: 'is missing' }");
+    }));
+});
