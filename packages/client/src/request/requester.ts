@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { Admin } from '../admin/admin.ts';
-import { Consumer } from '../consumer/consumer.ts';
+import { Consumer, type Assignment } from '../consumer/consumer.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import { Producer, type ProducerOptions } from '../producer/producer.ts';
@@ -18,7 +18,7 @@ export interface RequesterOptions<K = Bytes, V = Bytes, R = Uint8Array>
   readonly replyTopic?: string | undefined;
   /** Default: raw bytes. */
   readonly replyDeserializer?: Deserializer<R> | undefined;
-  /** Receives errors while reading replies, which are retried. Default: ignored. */
+  /** Receives errors while reading replies. The requests that wait fail with them, too. Default: ignored. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
@@ -47,7 +47,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
   readonly #pending = new Map<string, Pending<R>>();
   /** Resolves with the partition for the replies. */
   #partition: Promise<number> | undefined;
-  /** Set while the topic for replies is created. */
+  /** Set while the topic for replies is created and checked. */
   #admin: Admin | undefined;
   #closing: Promise<void> | undefined;
 
@@ -67,7 +67,8 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   /**
    * Writes the record and resolves with the first reply. Rejects with REQUEST_TIMED_OUT if there is none in time. Workers of share groups with
-   * `share.expiration.enable` do not get the request after that.
+   * `share.expiration.enable` do not get the request after that. Rejects with the cause if replies cannot be read, for example without permission or
+   * because their topic was deleted. The next request tries again.
    */
   async request(
     record: ProducerRecord<K, V>,
@@ -125,15 +126,10 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
   /** Begins to read a partition of the topic for replies at its end. */
   async #listen(): Promise<number> {
     try {
-      const partitions = await this.#partitions();
-      const at = {
-        topic: this.#topic,
-        partition: Math.floor((this.#options.random ?? Math.random)() * partitions),
-      };
-      const [end] = await this.#consumer.endOffsets([at]);
-      this.#consumer.assign([{ ...at, position: end!.offset }]);
+      const start = await this.#findStart();
+      this.#consumer.assign([start]);
       void this.#read();
-      return at.partition;
+      return start.partition;
     } catch (error) {
       // The next request tries again.
       this.#partition = undefined;
@@ -141,7 +137,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     }
   }
 
-  async #partitions(): Promise<number> {
+  async #findStart(): Promise<Assignment> {
     const admin = new Admin(sharedOptions(this.#options));
     this.#admin = admin;
     try {
@@ -151,28 +147,36 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
         const known = error instanceof TidemarkError ? error.error : '';
         if (known !== 'TOPIC_ALREADY_EXISTS' && !known.endsWith('AUTHORIZATION_FAILED')) throw error;
       });
-      return (await admin.describeTopic(this.#topic)).partitions.length;
+      const topic = this.#topic;
+      const { partitions } = await admin.describeTopic(topic);
+      const partition = Math.floor((this.#options.random ?? Math.random)() * partitions.length);
+      const [end] = await admin.listOffsets([{ topic, partition, spec: 'end' }]);
+      const { offset } = end!;
+      // Reads nothing, but needs the permission to read. Without it, a worker would carry out a request whose reply cannot arrive.
+      await admin.searchRecords({ topic, partition, fromOffset: offset, endOffset: offset, selectors: [] });
+      return { topic, partition, position: offset };
     } finally {
       this.#admin = undefined;
       await admin.close();
     }
   }
 
-  /** A method prevents the compiler from narrowing the value across an `await`. */
-  #isClosing(): boolean {
-    return this.#closing !== undefined;
-  }
-
   async #read(): Promise<void> {
-    while (!this.#isClosing()) {
-      try {
-        for await (const reply of this.#consumer.records()) {
-          const id = reply.headers.findLast(({ key }) => key === CORRELATION_ID)?.value;
-          if (id != null) this.#settle(Buffer.from(id).toString())?.resolve(reply);
-        }
-      } catch (error) {
-        if (!this.#isClosing()) this.#options.onError?.(error);
+    try {
+      for await (const reply of this.#consumer.records()) {
+        const id = reply.headers.findLast(({ key }) => key === CORRELATION_ID)?.value;
+        if (id != null) this.#settle(Buffer.from(id).toString())?.resolve(reply);
       }
+    } catch (thrown) {
+      if (this.#closing !== undefined) return;
+      // The consumer retries errors that pass. It reports the others only once, so the next request starts anew.
+      this.#consumer.assign([]);
+      this.#partition = undefined;
+      const cause = TidemarkError.wrap(thrown);
+      const text = `the reply cannot be read, but the request may have been carried out: ${cause.detail}`;
+      const error = new TidemarkError(cause.error, text, { cause });
+      for (const id of [...this.#pending.keys()]) this.#settle(id)?.reject(error);
+      this.#options.onError?.(thrown);
     }
   }
 }
