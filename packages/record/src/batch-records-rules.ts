@@ -6,7 +6,7 @@ import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { timestampFault } from './batch-header-rules.ts';
 import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
-import { hasHeaderWith, viewOf } from './record-header.ts';
+import { hasHeaderWith, readHeaders, viewOf } from './record-header.ts';
 
 const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
 
@@ -47,7 +47,7 @@ function walkFault(
   const frame = new RecordFrame();
   const dense = rules.origin !== 'replica';
   const { recordCount, lastOffsetDelta, baseTimestamp } = batch;
-  const { markedHeader } = rules;
+  const { markedHeader, headerRule } = rules;
   let at = start;
   let previous = -1;
   let minDelta = Number.MAX_VALUE;
@@ -66,6 +66,12 @@ function walkFault(
     }
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
       batch.hasMarkedHeader = hasHeaderWith(bytes, frame, markedHeader);
+    }
+    if (headerRule !== undefined && hasHeaderWith(bytes, frame, headerRule.keyPrefix)) {
+      for (const header of readHeaders(bytes, frame)) {
+        const fault = headerRule.check(header);
+        if (fault !== undefined) return fault;
+      }
     }
     const delta = frame.offsetDelta;
     if (dense ? delta !== index : delta <= previous || delta > lastOffsetDelta) {

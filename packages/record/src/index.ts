@@ -80,5 +80,5 @@ export {
   XERIAL_BLOCK_BYTES,
   type SnappyBlockCodec,
 } from './xerial.ts';
-export type { ValidatedBatch, ValidationRules } from './validation-rules.ts';
+export type { HeaderRule, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 export * from './schedule-headers.ts';

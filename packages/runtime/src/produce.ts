@@ -15,7 +15,13 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import { validateBatches, type Codecs, SCHEDULE_HEADER_PREFIX, type ValidatedBatch } from '@tidemark/record';
+import {
+  validateBatches,
+  type Codecs,
+  type HeaderRule,
+  SCHEDULE_HEADER_PREFIX,
+  type ValidatedBatch,
+} from '@tidemark/record';
 import type { FirstSequences } from './first-sequences.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
 import { endOf, type Appended, type Partition } from './partition.ts';
@@ -128,6 +134,7 @@ export class ProducePath {
     bytes: Uint8Array,
     nowMs: number,
     addedBytes = 0,
+    headerRule?: HeaderRule,
   ): ReturnType<typeof validateBatches> {
     const createTime = settings.timestampType === 'CreateTime';
     const { maxBatchBytes } = settings;
@@ -142,6 +149,7 @@ export class ProducePath {
       earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
       markedHeader: this.schedules === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
+      headerRule,
     });
   }
 
@@ -178,7 +186,7 @@ export class ProducePath {
       partition.checkLeader(request.currentLeaderEpoch) ??
       partition.checkAppend(production.acks);
     if (refused !== undefined) return reject(refused);
-    const valid = this.validate(partition.settings, request.bytes, nowMs);
+    const valid = this.validate(partition.settings, request.bytes, nowMs, 0, production.headerRule);
     if (!valid.ok) return reject(valid);
     const { bytes } = request;
     const produced: ProducedBatches | Failure = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)

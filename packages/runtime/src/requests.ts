@@ -12,6 +12,7 @@ import type {
   TopicName,
 } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
+import type { HeaderRule } from '@tidemark/record';
 import type { ProduceStage } from './replica-observer.ts';
 
 /** A partition by topic name, topic id, or both. If both are given they must match. Results contain as much as is known, also
@@ -57,6 +58,8 @@ export interface ProduceRequest {
   readonly transactionalId?: string | undefined;
   /** See `TransactionJoin`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
+  /** Checks record headers that depend on the producer's permissions. */
+  readonly headerRule?: HeaderRule | undefined;
   /** Optional. */
   readonly trace?: ProduceTrace | undefined;
   readonly traffic?: AppendObserver | undefined;

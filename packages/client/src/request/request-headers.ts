@@ -1,14 +1,13 @@
 // The headers of requests and replies. Those of Spring for Apache Kafka, so that its listeners can answer requests (`@SendTo`), and
 // `Consumer.reply` answers those of its ReplyingKafkaTemplate.
 import { Buffer } from 'node:buffer';
-import { EXPIRATION_HEADER } from '@tidemark/core';
+import { EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 
 /** Bytes that the reply repeats. */
 export const CORRELATION_ID = 'kafka_correlationId';
 /** See `ConsumerOptions.readerId`. */
 const REQUESTER_ID = 'tidemark.requester.id';
-const REPLY_TOPIC = 'kafka_replyTopic';
 /** 4 bytes, big-endian. */
 const REPLY_PARTITION = 'kafka_replyPartition';
 
@@ -32,7 +31,7 @@ export function requestHeaders({
   const number = Buffer.alloc(4);
   number.writeInt32BE(partition);
   return [
-    { key: REPLY_TOPIC, value: Buffer.from(topic) },
+    { key: REPLY_TOPIC_HEADER, value: Buffer.from(topic) },
     { key: REPLY_PARTITION, value: number },
     { key: CORRELATION_ID, value: correlationId },
     { key: REQUESTER_ID, value: Buffer.from(requesterId) },
@@ -55,7 +54,7 @@ export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | u
     const value = headers.findLast(({ key }) => key === name)?.value;
     return value == null ? undefined : Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   };
-  const topic = read(REPLY_TOPIC)?.toString();
+  const topic = read(REPLY_TOPIC_HEADER)?.toString();
   const correlationId = read(CORRELATION_ID);
   if (!topic || correlationId === undefined) return undefined;
   const partition = read(REPLY_PARTITION);

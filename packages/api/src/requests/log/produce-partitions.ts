@@ -151,6 +151,7 @@ export function startProduce(
         partitions,
         transactionalId: transactionalId === '' ? undefined : transactionalId,
         supportsJoin: !partitionsAdded,
+        headerRule: permission.headerRule,
         trace,
         traffic: arrival.traffic,
       });

@@ -1,14 +1,17 @@
-// What a producer must be allowed to do: write to the topics, and to its transactional ID if the request has one.
+// What a producer must be allowed to do: write to the topics and to its transactional ID, and use the topics that its records name for replies.
 
 import { failure, type Failure } from '@tidemark/core';
+import type { HeaderRule } from '@tidemark/record';
 import { openToAll } from '../../access/authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { refusalText } from '../../access/refusal-text.ts';
+import { replyPermission } from '../../access/reply-permission.ts';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 
 export interface ProducePermission {
   readonly topic: TopicPermission;
+  readonly headerRule: HeaderRule | undefined;
   /** Returns undefined if the request has no transactional ID (''). */
   readonly transactionalId: (id: string) => Failure | undefined;
 }
@@ -17,6 +20,7 @@ export function producePermission(context: BrokerContext, caller: Caller): Produ
   const { authorizer, metrics } = context;
   return {
     topic: topicPermission(context, caller, 'write'),
+    headerRule: replyPermission(context, caller),
     transactionalId: (id) => {
       if (id === '' || authorizer === openToAll) return undefined;
       if (authorizer.allows(caller, 'write', 'transactional-id', id)) return undefined;

@@ -5,8 +5,9 @@ import { levelTooLow } from '@tidemark/controller';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
 import { checkScheduledSize, isUnixCron } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
+import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type Call } from '../../request.ts';
 import { payloadOf } from './schedule-content.ts';
 import { answerEach } from './schedule-requests.ts';
 
@@ -19,6 +20,7 @@ export const putRecurringRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { records }: PutRecurringRecordsRequestOutput,
+    call: Call,
   ): Promise<PutRecurringRecordsResponse> {
     const results = await answerEach(
       context,
@@ -34,6 +36,10 @@ export const putRecurringRecords = defineRequest({
         if (!image.allows('unixCron') && isUnixCron(expression)) {
           const message = levelTooLow('Unix cron', 'unixCron', image.metadataVersion);
           return failure('INVALID_REQUEST', `${message}. Until then, use the six fields of Quartz`);
+        }
+        for (const { key, value = null } of content?.headers ?? []) {
+          const fault = replyPermission(context, call.caller)?.check({ key, value });
+          if (fault !== undefined) return failure(fault.error, `The record ${fault.text}`);
         }
         const payload = payloadOf(content ?? {});
         const tooLarge = checkScheduledSize(payload);

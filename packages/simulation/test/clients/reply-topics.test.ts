@@ -1,0 +1,89 @@
+// Requests whose reply topic is forbidden or deleted.
+import { Producer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
+import { expect } from 'chai';
+import { ClientScene, failureOf } from './client-scene.ts';
+
+/** A topic with an ACL is closed for all other operations. */
+async function topicFor(
+  scene: ClientScene,
+  name: string,
+  operation: 'describe' | 'read' | 'write',
+): Promise<void> {
+  await scene.admin.createTopic({ name });
+  await scene.admin.security.createAcls([
+    {
+      principal: 'User:*',
+      host: '*',
+      patternType: 'literal',
+      permission: 'allow',
+      resourceType: 'topic',
+      resourceName: name,
+      operation,
+    },
+  ]);
+}
+
+describe('the reply topic of a request', () => {
+  it('must be writable for the producer, or readable and meant for replies', () =>
+    ClientScene.run(async (scene) => {
+      await scene.admin.createTopic({ name: 'jobs' });
+      await topicFor(scene, 'payments', 'read');
+      await topicFor(scene, 'inbox', 'write');
+      await topicFor(scene, 'annReplies', 'read');
+      await topicFor(scene, 'bob-replies', 'describe');
+      const producer = new Producer({ ...scene.main.options, config: { 'compression.type': 'gzip' } });
+      const headersFor = (topics: readonly string[]) =>
+        topics.map((value) => ({ key: 'kafka_replyTopic', value }));
+      const send = (...topics: string[]): Promise<string> =>
+        failureOf(producer.send({ topic: 'jobs', value: topics.join(), headers: headersFor(topics) }));
+      expect(await send('payments')).to.match(/TOPIC_AUTHORIZATION_FAILED.*may not write to topic payments/);
+      expect(await send('inbox', 'payments')).to.contain('may not write to topic payments');
+      expect(await send('payments', 'inbox')).to.contain('may not write to topic payments');
+      expect(await send('bob-replies')).to.contain('may not read topic bob-replies');
+      await send('inbox');
+      await send('annReplies');
+      expect(await scene.values('jobs')).to.deep.equal(['inbox', 'annReplies']);
+      const recurring = {
+        topic: 'jobs',
+        partition: 0,
+        name: 'daily',
+        cron: '0 0 3 * * ?',
+        headers: headersFor(['payments']),
+      };
+      expect(await failureOf(scene.admin.schedules.putRecurring(recurring))).to.contain(
+        'may not write to topic payments',
+      );
+    }));
+
+  it('must be readable before the request is sent', () =>
+    ClientScene.run(async (scene) => {
+      await scene.admin.createTopic({ name: 'jobs' });
+      await topicFor(scene, 'replies', 'write');
+      const failure = await failureOf(
+        new Requester(scene.main.options).request({ topic: 'jobs', value: 'ping' }),
+      );
+      expect(failure).to.match(/TOPIC_AUTHORIZATION_FAILED.*may not read topic replies/);
+      expect(await scene.values('jobs')).to.deep.equal([]);
+    }));
+
+  it('fails the waiting requests when it is deleted, and is created again for the next one', () =>
+    ClientScene.run(async (scene) => {
+      await scene.admin.createTopic({ name: 'jobs' });
+      await scene.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
+      const worker = new QueueConsumer({
+        ...scene.process('worker').options,
+        groupId: 'workers',
+        topics: ['jobs'],
+      });
+      let requests = 0;
+      void worker.run((job) => (++requests === 2 ? undefined : worker.reply(job, 'pong')));
+      const requester = new Requester({ ...scene.main.options, replyDeserializer: stringDeserializer });
+      const request = async (): Promise<string | null> => (await requester.request({ topic: 'jobs' })).value;
+      expect(await request()).to.equal('pong');
+      const failure = failureOf(request());
+      await scene.until(() => requests === 2);
+      await scene.admin.deleteTopic('replies');
+      expect(await failure).to.match(/UNKNOWN_TOPIC_OR_PARTITION: the reply cannot be read/);
+      expect(await request()).to.equal('pong');
+    }));
+});
