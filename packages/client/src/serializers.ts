@@ -23,6 +23,7 @@ export const bytesDeserializer: Deserializer<Uint8Array> = (bytes) => bytes;
 export const stringDeserializer: Deserializer<string> = (bytes) =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 
-/** Throws SyntaxError, like JSON.parse. */
-export const jsonDeserializer: Deserializer<unknown> = (bytes): unknown =>
-  JSON.parse(stringDeserializer(bytes, ''));
+/** `jsonDeserializer<Order>` gives the values a type, which is not checked. Throws SyntaxError, like JSON.parse. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller states the type
+export const jsonDeserializer = <T = unknown>(bytes: Uint8Array, topic = ''): T =>
+  JSON.parse(stringDeserializer(bytes, topic)) as T;

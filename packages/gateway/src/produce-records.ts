@@ -85,9 +85,15 @@ class ProducingClient implements StreamHandler {
     this.#requests.push(waiting);
     this.#waitingBytes += bytes;
     if (this.#waitingBytes >= MAX_WAITING_BYTES) this.#stream.pause();
-    records.forEach(({ headers, ...rest }, at) => {
+    records.forEach(({ key, value, headers, timestampMs, deliverAtMs, delayMs }, at) => {
       const record = {
-        ...{ topic, partition, ...rest },
+        topic,
+        partition,
+        key,
+        value,
+        timestampMs,
+        deliverAtMs,
+        delayMs,
         headers: headers.map((each) => ({ key: each.key, value: each.value ?? null })),
       };
       this.#producer!.send(record, (error, receipt) => {

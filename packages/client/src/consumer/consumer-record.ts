@@ -1,6 +1,7 @@
 // A record for the application. Key and value are views of the fetched batch and are deserialized on access.
+import { inspect, type InspectOptionsStylized } from 'node:util';
 import type { SpanContext } from '@opentelemetry/api';
-import { partitionName, TidemarkError } from '@tidemark/core';
+import { decodeUtf8Strict, partitionName, TidemarkError } from '@tidemark/core';
 import type { RecordCursor, RecordHeader } from '@tidemark/record';
 import { bytesDeserializer, type Deserializer } from '../serializers.ts';
 import { thrownText } from '../thrown-text.ts';
@@ -83,6 +84,16 @@ export class ConsumerRecord<K, V> {
     return this.headers.length === 0 ? undefined : traceContextIn(this.headers);
   }
 
+  /** `console.log` does not call getters, so it would show neither key nor value. @internal */
+  [inspect.custom](depth: number, options: InspectOptionsStylized): string {
+    if (depth < 0) return options.stylize('[ConsumerRecord]', 'special');
+    const { topic, partition, offset, timestampMs } = this;
+    const key = shown(() => this.key, this.keyBytes);
+    const value = shown(() => this.value, this.valueBytes);
+    const headers = this.headers.map((header) => ({ key: header.key, value: readable(header.value) }));
+    return `ConsumerRecord ${inspect({ topic, partition, offset, timestampMs, key, value, headers }, options)}`;
+  }
+
   #decode<T>(what: string, deserializer: Deserializer<T>, bytes: Uint8Array): T {
     try {
       return deserializer(bytes, this.topic);
@@ -94,4 +105,23 @@ export class ConsumerRecord<K, V> {
       });
     }
   }
+}
+
+/** Shows the bytes if the deserializer fails. */
+function shown(deserialize: () => unknown, bytes: Uint8Array | null): unknown {
+  try {
+    return readable(deserialize());
+  } catch {
+    return readable(bytes);
+  }
+}
+
+/** Bytes that are valid UTF-8 are shown as text, with a mark that they are bytes. */
+function readable(value: unknown): unknown {
+  const text = value instanceof Uint8Array ? decodeUtf8Strict(value) : undefined;
+  if (text === undefined) return value;
+  return {
+    [inspect.custom]: (_depth: number, options: InspectOptionsStylized) =>
+      `<Bytes ${inspect(text, options)}>`,
+  };
 }

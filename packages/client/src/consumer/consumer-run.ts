@@ -6,6 +6,8 @@ import type { ConsumerBatch } from './consumer-batch.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
+import type { HandlerResult } from '../handler-result.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { batchCursor } from './record-reader.ts';
 import type { ReadBatch, RecordReader } from './record-reader.ts';
 
@@ -18,14 +20,22 @@ export interface RunContext {
 
 export interface RunOptions<K, V> {
   /** Processes single records. Set exactly one of `eachMessage` and `eachBatch`. */
-  readonly eachMessage?: (record: ConsumerRecord<K, V>, context: RunContext) => Promise<void> | void;
+  readonly eachMessage?: (record: ConsumerRecord<K, V>, context: RunContext) => HandlerResult;
   /** Processes whole batches. If it returns after the signal was aborted, only records marked with `done` count as processed. */
-  readonly eachBatch?: (batch: ConsumerBatch<K, V>, context: RunContext) => Promise<void> | void;
+  readonly eachBatch?: (batch: ConsumerBatch<K, V>, context: RunContext) => HandlerResult;
   /** Maximum number of partitions processed in parallel. Default: 1. */
   readonly concurrency?: number | undefined;
   /** Ends the run. */
   readonly signal?: AbortSignal | undefined;
 }
+
+const runOptions = knownProperties<RunOptions<never, never>>(
+  { eachMessage: true, eachBatch: true, concurrency: true, signal: true },
+  {
+    partitionsConsumedConcurrently: 'use concurrency',
+    autoCommit: "set config: { 'enable.auto.commit': ... } when you create the consumer",
+  },
+);
 
 export interface RunSource<K, V> {
   readonly reader: RecordReader<K, V>;
@@ -52,6 +62,7 @@ export class ConsumerRun<K, V> {
   #isStopped = false;
 
   constructor(options: RunOptions<K, V>, source: RunSource<K, V>) {
+    requireKnown('run', runOptions, options);
     if ((options.eachMessage === undefined) === (options.eachBatch === undefined)) {
       throw new TidemarkError('INVALID_REQUEST', 'run: specify either eachMessage or eachBatch');
     }

@@ -2,6 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { DELAY_HEADER, DELIVER_AT_HEADER, type RecordHeader } from '@tidemark/record';
+import { knownProperties } from '../settings/known-properties.ts';
 
 export type HeaderValue = Uint8Array | string | null;
 type HeaderList = readonly { readonly key: string; readonly value: HeaderValue }[];
@@ -25,6 +26,26 @@ export interface ProducerRecord<K, V> {
   /** Deliver the record after this time, in milliseconds. A negative delay means now. In a transaction, it is counted from the commit. Set only one of the two. */
   readonly delayMs?: number | undefined;
 }
+
+/** A misspelled `value` would otherwise store a tombstone. */
+export const unknownRecordProperty = knownProperties<ProducerRecord<never, never>>(
+  {
+    topic: true,
+    key: true,
+    value: true,
+    headers: true,
+    partition: true,
+    timestampMs: true,
+    deliverAtMs: true,
+    delayMs: true,
+  },
+  {
+    messages: 'call send({ topic, key, value }) for each record, and the producer collects them in batches',
+    acks: 'set config: { acks: ... } when you create the producer',
+    offset:
+      'to forward a record of a consumer, pass its keyBytes as key, its valueBytes as value, and its headers',
+  },
+);
 
 export const NO_HEADERS: readonly RecordHeader[] = [];
 

@@ -23,7 +23,7 @@ import { ProducerIdentity, withoutProducerId } from './producer-identity.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import { newProducerMetrics } from './producer-metrics.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
-import { NO_HEADERS, scheduledHeaders } from './producer-record.ts';
+import { NO_HEADERS, scheduledHeaders, unknownRecordProperty } from './producer-record.ts';
 import type { ProducerRecord } from './producer-record.ts';
 import { ProducerSender } from './producer-sender.ts';
 import { producerSettings } from '../settings/producer-settings.ts';
@@ -335,6 +335,11 @@ export class Producer<K = Bytes, V = Bytes> {
       };
     }
     const { topic } = present;
+    const unknown = unknownRecordProperty(record);
+    if (unknown !== undefined) {
+      this.#refused(done, new TidemarkError('INVALID_RECORD', `a record for topic "${topic}": ${unknown}`));
+      return false;
+    }
     let key: Uint8Array | null;
     let value: Uint8Array | null;
     let given: readonly RecordHeader[];

@@ -8,6 +8,7 @@ import { BATCH_HEADER_BYTES, BatchBuilder } from '@tidemark/record';
 import type { RecordHeader } from '@tidemark/record';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
+import { thrownText } from '../thrown-text.ts';
 import { PartitionQueue } from './partition-queue.ts';
 import { StickyPartition, availablePartitions, checkedChoice, partitionForKey } from './partitioner.ts';
 import { checkPartitionNumber } from '../metadata/cluster-info.ts';
@@ -482,7 +483,7 @@ function chosenBy(partitioner: Partitioner, input: PartitionerInput): number | u
   try {
     return partitioner(input);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = thrownText(cause);
     const text = `the partitioner failed for a record of topic "${input.topic}": ${reason}`;
     throw new TidemarkError('INVALID_RECORD', text, { cause });
   }

@@ -1,6 +1,7 @@
 // A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { thrownText } from '../thrown-text.ts';
 import type { AcknowledgeType, Acknowledger, FailureDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
@@ -25,6 +26,9 @@ export interface FailOptions extends RejectOptions {
   /** The delay until the next attempt in ms, 0 to 7 days. Default: that of the group (`share.retry.*`). */
   readonly delayMs?: number | undefined;
 }
+
+const rejectOptions = knownProperties<RejectOptions>({ reason: true });
+const failOptions = knownProperties<FailOptions>({ reason: true, delayMs: true });
 
 /** The limit of the brokers. */
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
@@ -96,7 +100,9 @@ export class Job<K, V> {
   }
 
   /** The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. */
-  fail({ delayMs, reason }: FailOptions = {}): Promise<boolean> {
+  fail(options: FailOptions = {}): Promise<boolean> {
+    requireKnown('fail', failOptions, options);
+    const { delayMs, reason } = options;
     if (delayMs !== undefined && !(Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= MAX_DELAY_MS)) {
       const text = `delayMs is ${delayMs}; it must be a whole number from 0 to ${MAX_DELAY_MS} (7 days)`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -110,8 +116,9 @@ export class Job<K, V> {
   }
 
   /** The record cannot be processed. It becomes a dead letter at once. */
-  reject({ reason }: RejectOptions = {}): Promise<boolean> {
-    return this.#end('reject', { reason });
+  reject(options: RejectOptions = {}): Promise<boolean> {
+    requireKnown('reject', rejectOptions, options);
+    return this.#end('reject', options);
   }
 
   /**

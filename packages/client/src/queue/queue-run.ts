@@ -1,5 +1,7 @@
 // Implements `queue.run`: passes jobs to a handler, several at the same time.
 import { TidemarkError } from '@tidemark/core';
+import type { HandlerResult } from '../handler-result.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { thrownText } from '../thrown-text.ts';
 import type { Job } from './job.ts';
 
@@ -10,7 +12,9 @@ export interface QueueRunOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export type JobHandler<K, V> = (job: Job<K, V>) => Promise<void> | void;
+const runOptions = knownProperties<QueueRunOptions>({ concurrency: true, signal: true });
+
+export type JobHandler<K, V> = (job: Job<K, V>) => HandlerResult;
 
 export interface JobRun<K, V> {
   readonly jobs: (isOver: () => boolean) => AsyncIterable<Job<K, V>>;
@@ -29,6 +33,7 @@ export async function runJobs<K, V>({
   onOver,
   onError,
 }: JobRun<K, V>): Promise<void> {
+  requireKnown('run', runOptions, options);
   const { concurrency = 1, signal } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1) {
     const text = `run: concurrency is ${concurrency}; it must be a whole number of at least 1`;

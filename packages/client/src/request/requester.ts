@@ -10,6 +10,7 @@ import { Producer, type ProducerOptions } from '../producer/producer.ts';
 import { recordHeaders, type ProducerRecord } from '../producer/producer-record.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { sharedOptions, clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { CORRELATION_ID, requestHeaders } from './request-headers.ts';
 
 export interface RequesterOptions<K = Bytes, V = Bytes, R = Uint8Array>
@@ -32,6 +33,8 @@ interface Pending<R> {
   readonly reject: (error: TidemarkError) => void;
   readonly timer: Timer;
 }
+
+const requestOptions = knownProperties<RequestOptions>({ timeoutMs: true });
 
 const TIMEOUT_MS = 30_000;
 /** Requests have timed out long before. */
@@ -72,8 +75,10 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
    */
   async request(
     record: ProducerRecord<K, V>,
-    { timeoutMs = TIMEOUT_MS }: RequestOptions = {},
+    options: RequestOptions = {},
   ): Promise<ConsumerRecord<Uint8Array, R>> {
+    requireKnown('request', requestOptions, options);
+    const { timeoutMs = TIMEOUT_MS } = options;
     if (this.#closing !== undefined) throw closed();
     const id = newMemberId(this.#options.random ?? Math.random);
     const expiresAtMs = Math.ceil(this.#clock.wallMs() + timeoutMs);
