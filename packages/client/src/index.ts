@@ -11,8 +11,31 @@ export { BrokersUnreachable } from './connection/first-contact.ts';
 export type { UnreachableAddress } from './connection/first-contact.ts';
 export type { BrokerInfo, PartitionInfo, TopicPartition } from './metadata/cluster-info.ts';
 export type { FoundOffset, LookupSpec, OffsetSpec } from './metadata/offset-lookup.ts';
+export type { HandlerResult } from './handler-result.ts';
 export * from './serializers.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
+
+export { connect } from './connect/connect.ts';
+export type { ConnectOptions, Tidemark } from './connect/connect.ts';
+export type { FormatOptions } from './connect/data-format.ts';
+export type { Duration } from './connect/duration.ts';
+export { HandlerError } from './connect/job-results.ts';
+export type {
+  AddOptions,
+  CronOptions,
+  ProcessOptions,
+  Queue,
+  QueueOptions,
+  QueueRequestOptions,
+} from './connect/queue.ts';
+export type { QueueJob } from './connect/queue-worker.ts';
+export type { SendOptions } from './connect/record-options.ts';
+export { UnrecoverableError } from './connect/retries.ts';
+export type { RetryOptions } from './connect/retries.ts';
+export type { CloseOptions, ErrorListener, Worker } from './connect/shared-clients.ts';
+export type { Topic, TopicOptions } from './connect/topic.ts';
+export type { TopicEvent } from './connect/topic-processor.ts';
+export type { TransactionBuffer } from './connect/transaction-buffer.ts';
 
 export { Producer } from './producer/producer.ts';
 export type { CloseReport } from './producer/close-report.ts';

@@ -1,0 +1,39 @@
+// Checks of the arguments of `connect()` and its queues and topics. JavaScript callers may pass anything.
+import { inspect } from 'node:util';
+import { isTopicName, TidemarkError } from '@tidemark/core';
+
+const MAX_TOPIC_NAME_LENGTH = 249;
+
+/** Throws INVALID_REQUEST unless the value is undefined or a whole number in the range. */
+export function requireWhole(option: string, value: number | undefined, min: number, max = Infinity): void {
+  if (value === undefined || (Number.isInteger(value) && value >= min && value <= max)) return;
+  const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `${option} is ${inspect(value)}; it must be a whole number ${range}`,
+  );
+}
+
+/** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
+export function requireHandler(handler: unknown, usage: string): void {
+  if (typeof handler === 'function') return;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `the handler is ${inspect(handler)}, not a function; call ${usage}`,
+  );
+}
+
+/** Throws INVALID_TOPIC_EXCEPTION. `suffix` is the longest one that related topics add to the name. */
+export function requireName(what: string, name: string, suffix = ''): void {
+  const maxLength = MAX_TOPIC_NAME_LENGTH - suffix.length;
+  if (typeof name === 'string' && isTopicName(name) && name.length <= maxLength) return;
+  const text = `the name of the ${what} is ${inspect(name)}; use 1 to ${maxLength} letters, digits, '.', '_' and '-'`;
+  throw new TidemarkError('INVALID_TOPIC_EXCEPTION', text);
+}
+
+/** Dead letters in the topic of their origin would be processed again, without end. */
+export function requireDeadLetterTopic(name: string, origin: string): void {
+  requireName('dead-letter topic', name);
+  if (name === origin)
+    throw new TidemarkError('INVALID_REQUEST', `deadLetterTopic is ${name} itself; use another topic`);
+}

@@ -1,0 +1,83 @@
+// `connect()`: queues, topics and transactions with safe defaults and without a setup step. A layer over the producer and the consumers.
+import process from 'node:process';
+import { clientConfigs } from '@tidemark/core';
+import { configOf, type ClientOptions } from '../settings/client-settings.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { thrownText } from '../thrown-text.ts';
+import { Queue, type QueueOptions } from './queue.ts';
+import { SharedClients, type CloseOptions, type ErrorListener } from './shared-clients.ts';
+import { Topic, type TopicOptions } from './topic.ts';
+import type { TransactionBuffer } from './transaction-buffer.ts';
+
+export interface ConnectOptions extends Pick<
+  ClientOptions,
+  'channel' | 'clock' | 'config' | 'random' | 'transport'
+> {
+  /** Receives the errors of handlers, and errors of workers, which try again. Default: emits a process warning. */
+  readonly onError?: ErrorListener | undefined;
+}
+
+const connectOptions = knownProperties<ConnectOptions>({
+  config: true,
+  onError: true,
+  channel: true,
+  clock: true,
+  random: true,
+  transport: true,
+});
+
+/**
+ * `brokers` are addresses as `host:port`, in a list or separated by commas. The first call that needs a broker connects. Throws INVALID_CONFIG for
+ * an invalid address or setting.
+ */
+export function connect(brokers: string | readonly string[], options: ConnectOptions = {}): Tidemark {
+  requireKnown('connect', connectOptions, options);
+  configOf(clientConfigs, options.config);
+  const { onError = warnOfError, ...shared } = options;
+  const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
+  return new Tidemark(new SharedClients({ ...shared, brokers: addresses }, onError));
+}
+
+export class Tidemark {
+  readonly #clients: SharedClients;
+
+  /** @internal */
+  constructor(clients: SharedClients) {
+    this.#clients = clients;
+  }
+
+  /** A queue of jobs, each for one worker. `T` is the type of their data, `R` that of the handler's result. */
+  queue<T = unknown, R = unknown>(name: string, options: QueueOptions<T> = {}): Queue<T, R> {
+    return new Queue(this.#clients, name, options);
+  }
+
+  /** A topic, whose records each group processes in order. */
+  topic<T = unknown>(name: string, options: TopicOptions<T> = {}): Topic<T> {
+    return new Topic(this.#clients, name, options);
+  }
+
+  /**
+   * Stores all jobs and records that `work` adds with the option `transaction`, or none of them. Resolves with its result after the commit. If it
+   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Commits run one after the other.
+   */
+  transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
+    return this.#clients.transaction(work);
+  }
+
+  /**
+   * Closes the workers, whose running handlers can still add jobs. Then waits for jobs and records that are being stored, rejects requests that still
+   * wait, and closes the connections. In a handler, call it without `await`. Idempotent.
+   */
+  close(options: CloseOptions = {}): Promise<void> {
+    return this.#clients.close(options);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
+
+const warnOfError: ErrorListener = (error, record) => {
+  const place = record === undefined ? '' : `${record.topic}:${record.partition}:${record.offset}: `;
+  process.emitWarning(place + thrownText(error), 'TidemarkWarning');
+};

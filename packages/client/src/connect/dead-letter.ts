@@ -1,0 +1,40 @@
+// The dead letter of a record that a processor of a topic has given up. Its headers have the names of those of share groups.
+import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
+import { isScheduleHeader, type RecordHeader } from '@tidemark/record';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { thrownText } from '../thrown-text.ts';
+import { UnrecoverableError } from './retries.ts';
+import type { Write } from './transaction-buffer.ts';
+
+const PREFIX = '__dlq.errors.';
+const MAX_MESSAGE_CHARACTERS = 1_000;
+
+export function deadLetter(
+  topic: string,
+  record: ConsumerRecord<unknown, unknown>,
+  { group, attempt, error }: { readonly group: string; readonly attempt: number; readonly error: unknown },
+): Write['record'] {
+  const origin = Object.entries({
+    topic: record.topic,
+    partition: record.partition,
+    offset: record.offset,
+    group,
+    'delivery.count': attempt,
+    reason: error instanceof UnrecoverableError ? 'rejected' : 'deliveries exhausted',
+    message: thrownText(error).slice(0, MAX_MESSAGE_CHARACTERS),
+  }).map(([name, value]) => ({ key: PREFIX + name, value: encodeUtf8(String(value)) }));
+  const own = record.headers.filter(({ key }) => !origin.some((header) => header.key === key));
+  return {
+    topic,
+    key: record.keyBytes,
+    value: record.valueBytes,
+    headers: [...own.map(withoutEffect), ...origin],
+  };
+}
+
+/** Renames the headers because of which a broker could delay, expire or reject the dead letter. */
+function withoutEffect(header: RecordHeader): RecordHeader {
+  const { key, value } = header;
+  const hasEffect = isScheduleHeader(header) || key === EXPIRATION_HEADER || key === REPLY_TOPIC_HEADER;
+  return hasEffect ? { key: PREFIX + key, value } : header;
+}

@@ -1,0 +1,46 @@
+// The replies to `Queue.request`. The value is the handler's result as JSON. If the handler has thrown, the value is the message as JSON, and a header
+// has the name of the error.
+import { decodeUtf8 } from '@tidemark/core';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { thrownText } from '../thrown-text.ts';
+import { DataFormat } from './data-format.ts';
+
+const ERROR_HEADER = 'tidemark.error';
+const MAX_MESSAGE_CHARACTERS = 10_000;
+
+/** The handler of a request has thrown an error with this message. */
+export class HandlerError extends Error {
+  override readonly name = 'HandlerError';
+  /** The name of the handler's error, such as `RangeError`. */
+  readonly errorName: string;
+
+  constructor(message: string, errorName: string) {
+    super(message);
+    this.errorName = errorName;
+  }
+}
+
+export interface Reply {
+  readonly value: Uint8Array | null;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+export const replyTopicOf = (queue: string): string => `${queue}-replies`;
+
+/** Throws INVALID_RECORD if the result cannot be serialized. */
+export function resultReply(queue: string, result: unknown): Reply {
+  return { value: new DataFormat(replyTopicOf(queue)).encode(result) };
+}
+
+export function errorReply(queue: string, error: unknown): Reply {
+  const { value } = resultReply(queue, thrownText(error).slice(0, MAX_MESSAGE_CHARACTERS));
+  return { value, headers: { [ERROR_HEADER]: error instanceof Error ? thrownText(error.name) : 'Error' } };
+}
+
+/** Throws HandlerError. */
+export function resultOf(reply: ConsumerRecord<Uint8Array, Uint8Array>): unknown {
+  const value = new DataFormat(reply.topic).decode(reply.valueBytes);
+  const errorName = reply.header(ERROR_HEADER);
+  if (errorName == null) return value;
+  throw new HandlerError(thrownText(value), decodeUtf8(errorName));
+}

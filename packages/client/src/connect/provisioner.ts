@@ -1,0 +1,99 @@
+// Creates topics and changes the settings of groups when they are first needed. It reads before it writes, so an application whose operator has
+// prepared everything needs no permission to create or alter.
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { NewTopicSpec } from '../admin/admin-types.ts';
+import { Admin } from '../admin/admin.ts';
+import { BrokersUnreachable } from '../connection/first-contact.ts';
+import { pause } from '../pause.ts';
+import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+
+/** Null removes a setting. */
+export type Settings = Readonly<Record<string, string | null>>;
+
+/** The limit of the producers, and of topics for dead letters, which are larger than their records. Other topics have their own limit. */
+export const MAX_RECORD_BYTES = 8 * 1024 * 1024;
+const RETRY_FOR_MS = 30_000;
+const RETRY_PAUSE_MS = 200;
+
+export const isDenied = (error: unknown): boolean =>
+  error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED');
+
+/** Returns a function that runs `work` until it has succeeded once. Concurrent calls share a run. */
+export function once(work: () => Promise<void>): () => Promise<void> {
+  let done: Promise<void> | undefined;
+  return () =>
+    (done ??= work().catch((error: unknown) => {
+      done = undefined;
+      throw error;
+    }));
+}
+
+export class Provisioner {
+  readonly admin: Admin;
+  readonly #clock: Clock;
+  readonly #closing = new AbortController();
+
+  constructor(options: ClientOptions) {
+    this.admin = new Admin(options);
+    this.#clock = clockOf(options);
+  }
+
+  /** Does not change an existing topic. */
+  ensureTopic(topic: NewTopicSpec): Promise<void> {
+    return this.#retried(async () => {
+      const [found] = await this.admin.describeTopics([topic.name]);
+      const error = found?.error;
+      // If the application needs a topic that it may not describe, that request reports it.
+      if (error === undefined || isDenied(error)) return;
+      if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+      const [created] = await this.admin.createTopics([topic]);
+      if (created?.error !== undefined && created.error.error !== 'TOPIC_ALREADY_EXISTS') throw created.error;
+    });
+  }
+
+  ensureDeadLetterTopic(name: string): Promise<void> {
+    const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': `${MAX_RECORD_BYTES}` };
+    return this.ensureTopic({ name, partitions: 1, configs });
+  }
+
+  /** `wanted` gets the settings that the group has. Only those that differ are written. */
+  configureGroup(
+    name: string,
+    wanted: (own: ReadonlyMap<string, string>) => Promise<Settings>,
+  ): Promise<void> {
+    const resource = { type: 'group', name } as const;
+    return this.#retried(async () => {
+      const [described] = await this.admin.describeConfigs([resource]);
+      if (described!.error !== undefined) throw described!.error;
+      const entries = described!.entries.filter(({ source }) => source === 'dynamic-group');
+      const own = new Map(entries.map((entry) => [entry.name, entry.value]));
+      const changes = Object.entries(await wanted(own)).filter(
+        ([key, value]) => (own.get(key) ?? null) !== value,
+      );
+      if (changes.length === 0) return;
+      const [altered] = await this.admin.alterConfigs([{ resource, changes: Object.fromEntries(changes) }]);
+      if (altered?.error !== undefined) throw altered.error;
+    });
+  }
+
+  close(): Promise<void> {
+    this.#closing.abort(new TidemarkError('INVALID_REQUEST', 'the client is closed'));
+    return this.admin.close();
+  }
+
+  /** The admin client sends a change only once. These changes can be repeated. */
+  async #retried(work: () => Promise<void>): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + RETRY_FOR_MS;
+    for (;;) {
+      try {
+        await work();
+        return;
+      } catch (error) {
+        const isRetriable =
+          error instanceof TidemarkError && error.retriable && !(error instanceof BrokersUnreachable);
+        if (!isRetriable || this.#clock.monotonicMs() >= endMs) throw error;
+      }
+      await pause(this.#clock, RETRY_PAUSE_MS, this.#closing.signal);
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// Implements `Queue.process` with a QueueConsumer.
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { Job } from '../queue/job.ts';
+import { QueueConsumer } from '../queue/queue-consumer.ts';
+import { replyAddress } from '../request/request-headers.ts';
+import { stringDeserializer } from '../serializers.ts';
+import { thrownText } from '../thrown-text.ts';
+import type { DataFormat } from './data-format.ts';
+import { errorReply, resultReply, type Reply } from './job-results.ts';
+import { UnrecoverableError } from './retries.ts';
+import type { SharedClients, WorkerLoop } from './shared-clients.ts';
+
+type LockedJob = Job<string, Uint8Array>;
+
+/** What the handler of a queue receives. */
+export class QueueJob<T> {
+  readonly data: T;
+  readonly key: string | undefined;
+  /** 1 for the first attempt. */
+  readonly attempt: number;
+  /** The record of the job, with its headers, partition and offset. */
+  readonly record: ConsumerRecord<string, Uint8Array>;
+  readonly #job: LockedJob;
+
+  /** @internal */
+  constructor(job: LockedJob, data: T) {
+    this.data = data;
+    this.key = job.record.key ?? undefined;
+    this.attempt = job.deliveryCount;
+    this.record = job.record;
+    this.#job = job;
+  }
+
+  /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */
+  get signal(): AbortSignal {
+    return this.#job.signal;
+  }
+}
+
+export interface QueueWorkerOptions<T> {
+  readonly queue: string;
+  readonly format: DataFormat<T>;
+  readonly handler: (job: QueueJob<T>) => unknown;
+  readonly concurrency: number;
+  readonly maxProcessingMs: number | undefined;
+  readonly setUp: () => Promise<void>;
+}
+
+export class QueueWorker<T> implements WorkerLoop {
+  readonly #clients: SharedClients;
+  readonly #options: QueueWorkerOptions<T>;
+  readonly #consumer: QueueConsumer<string>;
+
+  constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
+    const { queue, concurrency, maxProcessingMs } = options;
+    this.#clients = clients;
+    this.#options = options;
+    this.#consumer = new QueueConsumer<string>({
+      ...clients.options,
+      groupId: queue,
+      topics: [queue],
+      // A worker locks only the jobs that it can start, so the others are left for idle workers.
+      config: {
+        ...clients.options.config,
+        'max.poll.records': concurrency,
+        'share.acquire.mode': 'record_limit',
+      },
+      keyDeserializer: stringDeserializer,
+      maxProcessingMs,
+      onError: (error, job) => clients.onError(error, job?.record),
+      onLate: (job, error) => clients.onError(error, job.record),
+    });
+  }
+
+  async run(): Promise<void> {
+    const { setUp, concurrency } = this.#options;
+    await setUp();
+    await this.#consumer.run(
+      (job) => (replyAddress(job.record.headers) === undefined ? this.#process(job) : this.#respond(job)),
+      { concurrency },
+    );
+  }
+
+  close(timeoutMs: number): Promise<void> {
+    return this.#consumer.close({ timeoutMs });
+  }
+
+  #callHandler(job: LockedJob): unknown {
+    const { handler, format } = this.#options;
+    return handler(new QueueJob(job, format.decode(job.record.valueBytes)));
+  }
+
+  async #process(job: LockedJob): Promise<void> {
+    try {
+      await this.#callHandler(job);
+    } catch (error) {
+      if (error instanceof UnrecoverableError) void job.reject({ reason: thrownText(error) });
+      throw error;
+    }
+  }
+
+  /** The caller gets the handler's error and decides about another attempt. An error that cannot reach it becomes a dead letter. */
+  async #respond(job: LockedJob): Promise<void> {
+    const { queue } = this.#options;
+    try {
+      const result = await this.#callHandler(job);
+      if (!job.wasInterrupted) await this.#reply(job, resultReply(queue, result));
+    } catch (error) {
+      if (job.wasInterrupted) throw error;
+      this.#clients.onError(error, job.record);
+      const isDelivered = await this.#reply(job, errorReply(queue, error)).catch(() => false);
+      if (!isDelivered) void job.reject({ reason: thrownText(error) });
+    }
+  }
+
+  #reply(job: LockedJob, { value, headers }: Reply): Promise<boolean> {
+    return this.#consumer.reply(job, value, { headers });
+  }
+}

@@ -1,0 +1,199 @@
+// A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
+import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import type { RecordHeader } from '@tidemark/record';
+import { settledWithin } from '../pause.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { DataFormat, type FormatOptions } from './data-format.ts';
+import { durationMs, type Duration } from './duration.ts';
+import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
+import { replyTopicOf, resultOf } from './job-results.ts';
+import { isDenied, once } from './provisioner.ts';
+import { configureQueueGroup } from './queue-group.ts';
+import { QueueWorker, type QueueJob } from './queue-worker.ts';
+import { encodedRecord, type SendOptions } from './record-options.ts';
+import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
+import type { SharedClients, Worker } from './shared-clients.ts';
+import type { Write } from './transaction-buffer.ts';
+
+/** `attempts`, `backoff` and `deadLetterTopic` are stored in the cluster, and apply to all jobs and workers of the queue. */
+export interface QueueOptions<T> extends RetryOptions, FormatOptions<T> {
+  /** Applies when the topic is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
+  readonly partitions?: number | undefined;
+}
+
+export interface AddOptions extends SendOptions {
+  /** From 0 to 9. Higher priorities run first, within each partition. Default: 4. */
+  readonly priority?: number | undefined;
+}
+
+export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority'> {
+  /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined;
+}
+
+export interface QueueRequestOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority'> {
+  /** How long to wait for the result. Default: `'30s'`. */
+  readonly timeout?: Duration | undefined;
+}
+
+export interface ProcessOptions {
+  /** How many jobs this worker runs at the same time. Default: 1. */
+  readonly concurrency?: number | undefined;
+  /** How long the lock of a job is renewed. When it then expires, the job's signal is aborted, and the attempt has failed. Default: `'1h'`. */
+  readonly maxProcessingTime?: Duration | undefined;
+}
+
+const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
+const queueOptions = knownProperties<QueueOptions<never>>({
+  attempts: true,
+  backoff: true,
+  deadLetterTopic: true,
+  partitions: true,
+  serializer: true,
+  deserializer: true,
+});
+const addOptions = knownProperties<AddOptions>(
+  { key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
+  {
+    attempts: PER_QUEUE,
+    backoff: PER_QUEUE,
+    repeat: 'use cron()',
+    id: 'jobs have no IDs',
+    jobId: 'jobs have no IDs',
+  },
+);
+const cronOptions = knownProperties<CronOptions>(
+  { headers: true, priority: true, timeZone: true },
+  { tz: 'use timeZone' },
+);
+const requestOptions = knownProperties<QueueRequestOptions>({
+  headers: true,
+  key: true,
+  priority: true,
+  timeout: true,
+});
+const processOptions = knownProperties<ProcessOptions>({ concurrency: true, maxProcessingTime: true });
+
+/** `T` is the type of the jobs' data, `R` that of the handler's result. Invalid options fail with INVALID_REQUEST. */
+export class Queue<T = unknown, R = unknown> {
+  readonly name: string;
+  readonly #clients: SharedClients;
+  readonly #format: DataFormat<T>;
+  readonly #setUpToAdd: () => Promise<void>;
+  readonly #setUpToProcess: () => Promise<void>;
+
+  /** @internal */
+  constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
+    requireName('queue', name, replyTopicOf(''));
+    requireKnown('queue', queueOptions, options);
+    const { attempts, backoff, deadLetterTopic, partitions } = options;
+    requireWhole('attempts', attempts, 2, MAX_ATTEMPTS);
+    requireWhole('partitions', partitions, 1);
+    retryPolicy(backoff);
+    if (deadLetterTopic !== undefined) requireDeadLetterTopic(deadLetterTopic, name);
+    this.name = name;
+    this.#clients = clients;
+    this.#format = new DataFormat(name, options);
+    const createTopic = once(() => clients.provisioner.ensureTopic({ name, partitions }));
+    this.#setUpToProcess = once(async () => {
+      await createTopic();
+      await configureQueueGroup(clients.provisioner, name, options, 'worker');
+    });
+    this.#setUpToAdd = once(async () => {
+      await createTopic();
+      if ((attempts ?? backoff ?? deadLetterTopic) === undefined) return;
+      // A process that may only add jobs can share the declaration of the queue with its workers.
+      await configureQueueGroup(clients.provisioner, name, options, 'producer').catch((error: unknown) => {
+        if (!isDenied(error)) throw error;
+      });
+    });
+  }
+
+  /**
+   * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same `key`
+   * run one after the other, in the order in which they become due.
+   */
+  add(data: T, options: AddOptions = {}): Promise<void> {
+    return this.#clients.write(() => {
+      requireKnown('add', addOptions, options);
+      return { record: this.#record(data, options), setUp: this.#setUpToAdd };
+    }, options.transaction);
+  }
+
+  /**
+   * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the next
+   * time. See docs/schedules.md for the expressions.
+   */
+  cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
+    return this.#clients.call(async () => {
+      requireKnown('cron', cronOptions, options);
+      const { topic, value = null, headers } = this.#record(data, options);
+      const { timeZone = 'UTC' } = options;
+      await this.#setUpToAdd();
+      const record = { topic, partition: 0, name, cron: expression, timeZone, value, headers };
+      return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
+    });
+  }
+
+  /** Resolves with false if the queue has no schedule with this name. */
+  removeCron(name: string): Promise<boolean> {
+    return this.#clients.call(async () => {
+      await this.#setUpToAdd();
+      const { schedules } = this.#clients.provisioner.admin;
+      return (await schedules.cancelRecurring({ topic: this.name, partition: 0 }, name)) === 'CANCELLED';
+    });
+  }
+
+  /**
+   * Adds a job and resolves with the handler's result, which is sent as JSON. If the handler throws, it rejects with `HandlerError`, and the job is not
+   * repeated. After REQUEST_TIMED_OUT, the job does not start any more, but it may have started.
+   */
+  async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
+    requireKnown('request', requestOptions, options);
+    const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
+    const record = this.#record(data, options);
+    const requester = this.#clients.requester(replyTopicOf(this.name));
+    const { clock } = this.#clients;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const setUp = this.#setUpToAdd();
+    await settledWithin(clock, [setUp], timeoutMs);
+    if (clock.monotonicMs() >= endMs) {
+      throw new TidemarkError(
+        'REQUEST_TIMED_OUT',
+        `${this.name}: the queue was not ready within ${timeoutMs} ms`,
+      );
+    }
+    await setUp;
+    const leftMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
+    return resultOf(await requester.request(record, { timeoutMs: leftMs })) as R;
+  }
+
+  /**
+   * Starts a worker. A job is complete when the handler returns. If it throws, the job is repeated after the backoff, and becomes a dead letter after
+   * the last attempt or an `UnrecoverableError`. A job can run twice, for example if a worker crashes just before its result is stored.
+   */
+  process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
+    requireKnown('process', processOptions, options);
+    requireHandler(handler, 'process(handler, options)');
+    const { concurrency = 1, maxProcessingTime = '1h' } = options;
+    requireWhole('concurrency', concurrency, 1);
+    const maxProcessingMs = durationMs('maxProcessingTime', maxProcessingTime);
+    const worker = {
+      queue: this.name,
+      format: this.#format,
+      handler,
+      concurrency,
+      maxProcessingMs,
+      setUp: this.#setUpToProcess,
+    };
+    return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
+  }
+
+  #record(data: T, options: AddOptions): Write['record'] {
+    const { priority } = options;
+    requireWhole('priority', priority, 0, 9);
+    const added: RecordHeader[] =
+      priority === undefined ? [] : [{ key: 'JMSPriority', value: encodeUtf8(`${priority}`) }];
+    return encodedRecord(this.name, this.#format.encode(data), options, added);
+  }
+}

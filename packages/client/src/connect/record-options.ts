@@ -1,0 +1,41 @@
+// The options that jobs and records of topics have in common.
+import { inspect } from 'node:util';
+import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import type { RecordHeader } from '@tidemark/record';
+import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
+import { durationMs, type Duration } from './duration.ts';
+import type { TransactionBuffer, Write } from './transaction-buffer.ts';
+
+export interface SendOptions {
+  /** Jobs and records with the same key are processed one after the other. */
+  readonly key?: string | undefined;
+  readonly headers?: HeadersInput | undefined;
+  /** Deliver after this time, up to 366 days. In a transaction, it is counted from the commit. */
+  readonly delay?: Duration | undefined;
+  /** Instead of `delay`: deliver at this time. A time in the past means now. */
+  readonly at?: Date | undefined;
+  /** Store it only if this transaction is committed. */
+  readonly transaction?: TransactionBuffer | undefined;
+}
+
+/** Throws INVALID_REQUEST. */
+export function encodedRecord(
+  topic: string,
+  value: Uint8Array | null,
+  { key, headers, delay, at }: SendOptions,
+  added: readonly RecordHeader[] = [],
+): Write['record'] {
+  if (key !== undefined && typeof key !== 'string') throw invalid(`key is ${inspect(key)}; pass a string`);
+  if (at !== undefined && !(at instanceof Date)) throw invalid(`at is ${inspect(at)}; pass a Date`);
+  if (at !== undefined && delay !== undefined) throw invalid('both delay and at are set; set only one');
+  return {
+    topic,
+    key: key === undefined ? null : encodeUtf8(key),
+    value,
+    headers: [...recordHeaders(headers), ...added],
+    delayMs: delay === undefined ? undefined : durationMs('delay', delay),
+    deliverAtMs: at?.getTime(),
+  };
+}
+
+const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);

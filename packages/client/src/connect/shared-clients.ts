@@ -1,0 +1,164 @@
+// The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
+// still write.
+import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { pause, settledWithin } from '../pause.ts';
+import { Producer } from '../producer/producer.ts';
+import { Requester } from '../request/requester.ts';
+import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { durationMs, type Duration } from './duration.ts';
+import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
+import { TransactionBuffer, type Write } from './transaction-buffer.ts';
+import { TransactionWriter } from './transaction-writer.ts';
+
+/** `record` is set if the error concerns a job or record. */
+export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
+
+export interface CloseOptions {
+  /** How long to wait for running handlers. Default: `'30s'`. */
+  readonly timeout?: Duration | undefined;
+}
+
+/** Processes a queue or topic in the background. It reports errors to `onError` and tries again, until it is closed. */
+export interface Worker {
+  /** Starts no further handlers, and waits for those that run. In a handler, call it without `await`. Idempotent. */
+  close(options?: CloseOptions): Promise<void>;
+}
+
+/** The loop behind a `Worker`. */
+export interface WorkerLoop {
+  /** Is called again after it has rejected. */
+  run(closing: AbortSignal): Promise<void>;
+  close(timeoutMs: number): Promise<void>;
+}
+
+const closeOptions = knownProperties<CloseOptions>({ timeout: true });
+const RESTART_BACKOFF = { firstMs: 500, maxMs: 10_000 };
+
+export class SharedClients {
+  readonly options: ClientOptions;
+  readonly clock: Clock;
+  readonly onError: ErrorListener;
+  readonly provisioner: Provisioner;
+  readonly #transactions: TransactionWriter;
+  readonly #requesters = new Map<string, Requester>();
+  readonly #workers = new Set<Worker>();
+  /** Calls that `close` waits for. */
+  readonly #calls = new Set<Promise<unknown>>();
+  #producer: Producer | undefined;
+  #closing: Promise<void> | undefined;
+  /** The workers have ended. */
+  #isClosed = false;
+
+  constructor(options: ClientOptions, onError: ErrorListener) {
+    this.options = options;
+    this.clock = clockOf(options);
+    this.onError = onError;
+    this.provisioner = new Provisioner(options);
+    this.#transactions = new TransactionWriter(options, 'tidemark');
+  }
+
+  /** Serializes the record at once. Records are sent in the order of the calls. */
+  write(create: () => Write, transaction: TransactionBuffer | undefined): Promise<void> {
+    if (transaction instanceof TransactionBuffer) return transaction.add(create);
+    return this.call(async () => {
+      // JavaScript callers may pass anything, such as a transaction of a Producer.
+      if ((transaction as unknown) !== undefined) {
+        const text = 'transaction must be that of tidemark.transaction() or of a handler of Topic.process()';
+        throw new TidemarkError('INVALID_REQUEST', text);
+      }
+      const { record, setUp } = create();
+      await setUp();
+      const config = { ...this.options.config, 'linger.ms': 0, 'max.request.size': MAX_RECORD_BYTES };
+      await (this.#producer ??= new Producer({ ...this.options, config })).send(record);
+    });
+  }
+
+  transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
+    return this.call(async (): Promise<Awaited<T>> => {
+      const transaction = new TransactionBuffer();
+      const { result, writes } = await transaction.collect(() => work(transaction));
+      if (writes.length > 0) await this.#transactions.commit(writes);
+      return result;
+    });
+  }
+
+  /** Rejects if the client is closed. Otherwise, `close` waits for the call. */
+  async call<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw closedError();
+    const call = work();
+    this.#calls.add(call);
+    try {
+      return await call;
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  requester(replyTopic: string): Requester {
+    if (this.#isClosed) throw closedError();
+    const requester = this.#requesters.get(replyTopic) ?? new Requester({ ...this.options, replyTopic });
+    this.#requesters.set(replyTopic, requester);
+    return requester;
+  }
+
+  startWorker(create: () => WorkerLoop): Worker {
+    if (this.#closing !== undefined) throw closedError();
+    const loop = create();
+    const closing = new AbortController();
+    let closed: Promise<void> | undefined;
+    const worker: Worker = {
+      close: async (options = {}) => {
+        const timeoutMs = closeTimeoutMs(options);
+        closing.abort();
+        await (closed ??= loop.close(timeoutMs));
+        this.#workers.delete(worker);
+      },
+    };
+    this.#workers.add(worker);
+    void this.#keepRunning(loop, closing.signal);
+    return worker;
+  }
+
+  async close(options: CloseOptions): Promise<void> {
+    await (this.#closing ??= this.#close(closeTimeoutMs(options)));
+  }
+
+  async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
+    const isClosing = (): boolean => closing.aborted;
+    for (let failures = 1; !isClosing(); failures++) {
+      const startedMs = this.clock.monotonicMs();
+      try {
+        await loop.run(closing);
+      } catch (error) {
+        if (isClosing()) return;
+        this.onError(error);
+      }
+      if (this.clock.monotonicMs() - startedMs > RESTART_BACKOFF.maxMs) failures = 1;
+      const pauseMs = backoffMs(RESTART_BACKOFF, failures, this.options.random ?? Math.random);
+      await pause(this.clock, pauseMs, closing).catch(() => undefined);
+    }
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const endMs = this.clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(0, endMs - this.clock.monotonicMs());
+    await Promise.all([...this.#workers].map((worker) => worker.close({ timeout: timeoutMs })));
+    this.#isClosed = true;
+    await settledWithin(this.clock, this.#calls, leftMs());
+    await Promise.all([
+      this.provisioner.close(),
+      this.#producer?.close({ timeoutMs: leftMs() }),
+      this.#transactions.close(leftMs()),
+      ...[...this.#requesters.values()].map((requester) => requester.close()),
+    ]);
+  }
+}
+
+function closeTimeoutMs(options: CloseOptions): number {
+  requireKnown('close', closeOptions, options);
+  return durationMs('timeout', options.timeout ?? '30s');
+}
+
+const closedError = (): TidemarkError => new TidemarkError('INVALID_REQUEST', 'the client is closed');

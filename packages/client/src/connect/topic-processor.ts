@@ -1,0 +1,263 @@
+// Implements `Topic.process`: reads records, calls the handler for each, and commits its writes together with the offsets, several records at a time.
+//
+// Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
+// for its next attempt stops only its own partition.
+import { retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { Consumer } from '../consumer/consumer.ts';
+import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
+import { settledWithin } from '../pause.ts';
+import { stringDeserializer } from '../serializers.ts';
+import type { DataFormat } from './data-format.ts';
+import { deadLetter } from './dead-letter.ts';
+import { once } from './provisioner.ts';
+import { UnrecoverableError } from './retries.ts';
+import type { SharedClients, WorkerLoop } from './shared-clients.ts';
+import { MAX_TRANSACTION_BYTES, TransactionBuffer, type Write } from './transaction-buffer.ts';
+import { TransactionWriter } from './transaction-writer.ts';
+
+type SourceRecord = ConsumerRecord<string, Uint8Array>;
+
+/** What the handler of a topic receives. */
+export interface TopicEvent<T> {
+  readonly data: T;
+  readonly key: string | undefined;
+  /** 1 for the first attempt. */
+  readonly attempt: number;
+  /** The record, with its headers, partition and offset. */
+  readonly record: ConsumerRecord<string, Uint8Array>;
+  /** Pass it to `Queue.add` and `Topic.send`. Without it, they write at once, also if the attempt fails. */
+  readonly transaction: TransactionBuffer;
+}
+
+export interface TopicProcessorOptions<T> {
+  readonly topic: string;
+  readonly group: string;
+  readonly format: DataFormat<T>;
+  readonly handler: (event: TopicEvent<T>) => unknown;
+  readonly attempts: number;
+  readonly retries: RetryPolicy;
+  readonly deadLetterTopic: string;
+  readonly setUp: () => Promise<void>;
+}
+
+/** The last failure in a partition. */
+interface Failure {
+  readonly offset: number;
+  readonly attempt: number;
+  readonly error: unknown;
+}
+
+/** The records of a transaction. */
+interface Round {
+  readonly records: SourceRecord[];
+  readonly writes: Write[];
+  sizeBytes: number;
+}
+
+const MAX_ROUND_RECORDS = 500;
+/** Limits the delay of results and rebalances. */
+const MAX_ROUND_MS = 1_000;
+const POLL_MS = 60_000;
+/** Errors of a commit that one of its records has caused, and that will occur again. */
+const RECORD_ERRORS: ReadonlySet<string> = new Set([
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+]);
+
+export class TopicProcessor<T> implements WorkerLoop {
+  readonly #clients: SharedClients;
+  readonly #options: TopicProcessorOptions<T>;
+  readonly #consumer: Consumer<string>;
+  readonly #writer: TransactionWriter;
+  readonly #setUpDeadLetters: () => Promise<void>;
+  /** By partition. */
+  readonly #failures = new Map<number, Failure>();
+  readonly #pausedUntilMs = new Map<number, number>();
+  /** This many records are committed one by one, to find the one whose writes a broker rejects. */
+  #singleRounds = 0;
+  #round: Promise<void> = Promise.resolve();
+  #isSubscribed = false;
+  #lastPollError: unknown;
+
+  constructor(clients: SharedClients, options: TopicProcessorOptions<T>) {
+    this.#clients = clients;
+    this.#options = options;
+    this.#consumer = new Consumer<string>({
+      ...clients.options,
+      groupId: options.group,
+      config: {
+        ...clients.options.config,
+        'auto.offset.reset': 'earliest',
+        'isolation.level': 'read_committed',
+        'enable.auto.commit': false,
+      },
+      keyDeserializer: stringDeserializer,
+      onError: (error) => clients.onError(error),
+    });
+    this.#writer = new TransactionWriter(clients.options, options.group);
+    this.#setUpDeadLetters = once(() => clients.provisioner.ensureDeadLetterTopic(options.deadLetterTopic));
+  }
+
+  async run(closing: AbortSignal): Promise<void> {
+    await Promise.all([this.#options.setUp(), this.#setUpDeadLetters()]);
+    while (!closing.aborted) {
+      const records = await this.#poll(closing);
+      if (records.length === 0) continue;
+      this.#singleRounds = Math.max(0, this.#singleRounds - 1);
+      this.#round = this.#process(records, closing);
+      await this.#round;
+    }
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    const { clock } = this.#clients;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(0, endMs - clock.monotonicMs());
+    await settledWithin(clock, [this.#round], timeoutMs);
+    await this.#writer.close(leftMs());
+    await this.#consumer.close({ timeoutMs: leftMs() });
+  }
+
+  async #poll(signal: AbortSignal): Promise<readonly SourceRecord[]> {
+    if (!this.#isSubscribed) this.#consumer.subscribe([this.#options.topic]);
+    this.#isSubscribed = true;
+    const maxRecords = this.#singleRounds > 0 ? 1 : MAX_ROUND_RECORDS;
+    try {
+      return await this.#consumer.poll({ maxRecords, timeoutMs: this.#resumeDue(), signal });
+    } catch (error) {
+      // The error of a partition is thrown once. One that has ended the membership is thrown until the consumer subscribes anew.
+      if (error === this.#lastPollError) {
+        this.#isSubscribed = false;
+        await this.#consumer.unsubscribe();
+      }
+      this.#lastPollError = error;
+      throw error;
+    }
+  }
+
+  /** Returns the time until the next partition is due, in ms. */
+  #resumeDue(): number {
+    const nowMs = this.#clients.clock.monotonicMs();
+    let waitMs = POLL_MS;
+    for (const [partition, untilMs] of this.#pausedUntilMs) {
+      if (untilMs > nowMs) waitMs = Math.min(waitMs, untilMs - nowMs);
+      else {
+        this.#pausedUntilMs.delete(partition);
+        this.#consumer.resume(this.#consumer.assignment.filter((each) => each.partition === partition));
+      }
+    }
+    return waitMs;
+  }
+
+  async #process(records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
+    const round: Round = { records: [], writes: [], sizeBytes: 0 };
+    try {
+      await this.#fill(round, records, closing);
+      if (round.records.length > 0) await this.#commit(round);
+    } catch (error) {
+      this.#consumer.seekToCommitted();
+      if (error instanceof TidemarkError && RECORD_ERRORS.has(error.error)) this.#rejected(round, error);
+      // After CommitFailed, another member processes the records.
+      else if (!(error instanceof CommitFailed)) throw error;
+    }
+  }
+
+  /** Records that are not added to the round are read again. */
+  async #fill(round: Round, records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
+    const { clock } = this.#clients;
+    const endMs = clock.monotonicMs() + MAX_ROUND_MS;
+    const stopped = new Set<number>();
+    for (const record of records) {
+      if (stopped.has(record.partition)) continue;
+      const isOver =
+        closing.aborted || clock.monotonicMs() >= endMs || round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
+      if (!isOver && (await this.#attempt(record, round))) continue;
+      stopped.add(record.partition);
+      this.#consumer.seek(record, record.offset);
+    }
+  }
+
+  /** Returns false if the record needs another attempt. */
+  async #attempt(record: SourceRecord, round: Round): Promise<boolean> {
+    const { format, handler, retries, deadLetterTopic, group } = this.#options;
+    let failure = this.#failureOf(record);
+    if (failure === undefined || !this.#isFinal(failure)) {
+      const attempt = (failure?.attempt ?? 0) + 1;
+      const transaction = new TransactionBuffer();
+      try {
+        const event = {
+          data: format.decode(record.valueBytes),
+          key: record.key ?? undefined,
+          attempt,
+          record,
+          transaction,
+        };
+        const { writes } = await transaction.collect(() => handler(event));
+        for (const write of writes) round.writes.push(write);
+        round.sizeBytes += transaction.sizeBytes;
+        round.records.push(record);
+        return true;
+      } catch (error) {
+        failure = this.#failed(record, attempt, error);
+      }
+    }
+    if (this.#isFinal(failure)) {
+      const letter = deadLetter(deadLetterTopic, record, {
+        group,
+        attempt: failure.attempt,
+        error: failure.error,
+      });
+      round.writes.push({ record: letter, setUp: this.#setUpDeadLetters });
+      round.records.push(record);
+      return true;
+    }
+    this.#consumer.pause([record]);
+    this.#pausedUntilMs.set(
+      record.partition,
+      this.#clients.clock.monotonicMs() + retryDelayMs(retries, failure.attempt),
+    );
+    return false;
+  }
+
+  async #commit({ records, writes }: Round): Promise<void> {
+    const offsets = new Map<number, OffsetToCommit>();
+    for (const { topic, partition, offset, leaderEpoch } of records) {
+      offsets.set(partition, { topic, partition, offset: offset + 1, leaderEpoch });
+    }
+    await this.#writer.commit(writes, { consumer: this.#consumer, offsets: [...offsets.values()] });
+    for (const { partition, offset } of offsets.values()) {
+      if ((this.#failures.get(partition)?.offset ?? Infinity) < offset) this.#failures.delete(partition);
+    }
+  }
+
+  /** A broker has rejected one of the round's writes. Throws if that is a dead letter: its record must not be skipped. */
+  #rejected({ records }: Round, cause: TidemarkError): void {
+    if (records.length > 1) {
+      this.#singleRounds = records.length;
+      return;
+    }
+    const record = records[0]!;
+    const failure = this.#failureOf(record);
+    if (failure !== undefined && this.#isFinal(failure)) throw cause;
+    this.#failed(record, (failure?.attempt ?? 0) + 1, new UnrecoverableError(cause.message, { cause }));
+  }
+
+  #failureOf({ partition, offset }: SourceRecord): Failure | undefined {
+    const failure = this.#failures.get(partition);
+    return failure?.offset === offset ? failure : undefined;
+  }
+
+  #failed(record: SourceRecord, attempt: number, error: unknown): Failure {
+    const failure = { offset: record.offset, attempt, error };
+    this.#failures.set(record.partition, failure);
+    this.#clients.onError(error, record);
+    return failure;
+  }
+
+  #isFinal({ attempt, error }: Failure): boolean {
+    return attempt >= this.#options.attempts || error instanceof UnrecoverableError;
+  }
+}

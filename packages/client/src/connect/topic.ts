@@ -1,0 +1,87 @@
+// A topic whose records are processed in order and exactly once. It is created on first use.
+import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
+import { DataFormat, type FormatOptions } from './data-format.ts';
+import { once } from './provisioner.ts';
+import { encodedRecord, type SendOptions } from './record-options.ts';
+import { defaultDeadLetterTopic, MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
+import type { SharedClients, Worker } from './shared-clients.ts';
+import { TopicProcessor, type TopicEvent } from './topic-processor.ts';
+
+export interface TopicOptions<T> extends FormatOptions<T> {
+  /** Applies when the topic is created. Each partition is processed by one worker of a group. Default: `num.partitions` of the cluster. */
+  readonly partitions?: number | undefined;
+}
+
+const topicOptions = knownProperties<TopicOptions<never>>({
+  partitions: true,
+  serializer: true,
+  deserializer: true,
+});
+const sendOptions = knownProperties<SendOptions>({
+  key: true,
+  headers: true,
+  delay: true,
+  at: true,
+  transaction: true,
+});
+const processOptions = knownProperties<RetryOptions>({
+  attempts: true,
+  backoff: true,
+  deadLetterTopic: true,
+});
+
+/** `T` is the type of the records' data. Invalid options fail with INVALID_REQUEST. */
+export class Topic<T = unknown> {
+  readonly name: string;
+  readonly #clients: SharedClients;
+  readonly #format: DataFormat<T>;
+  readonly #setUp: () => Promise<void>;
+
+  /** @internal */
+  constructor(clients: SharedClients, name: string, options: TopicOptions<T>) {
+    requireName('topic', name);
+    requireKnown('topic', topicOptions, options);
+    const { partitions } = options;
+    requireWhole('partitions', partitions, 1);
+    this.name = name;
+    this.#clients = clients;
+    this.#format = new DataFormat(name, options);
+    this.#setUp = once(() => clients.provisioner.ensureTopic({ name, partitions }));
+  }
+
+  /** Resolves when the record is stored. In a transaction, it resolves at once, and the record is stored with the commit. */
+  send(data: T, options: SendOptions = {}): Promise<void> {
+    return this.#clients.write(() => {
+      requireKnown('send', sendOptions, options);
+      return { record: encodedRecord(this.name, this.#format.encode(data), options), setUp: this.#setUp };
+    }, options.transaction);
+  }
+
+  /**
+   * Starts a worker of the consumer group, which gets all committed records, from the earliest one. What the handler writes with the event's
+   * `transaction` is committed together with the group's position, so it is written exactly once. The handler itself can be called again for a record.
+   *
+   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record becomes
+   * a dead letter, and the partition continues. Attempts are counted in memory.
+   */
+  process(group: string, handler: (event: TopicEvent<T>) => unknown, options: RetryOptions = {}): Worker {
+    requireHandler(handler, 'process(group, handler, options)');
+    requireName('group', group, defaultDeadLetterTopic(''));
+    requireKnown('process', processOptions, options);
+    const { attempts = 5, backoff, deadLetterTopic = defaultDeadLetterTopic(group) } = options;
+    requireWhole('attempts', attempts, 1, MAX_ATTEMPTS);
+    requireDeadLetterTopic(deadLetterTopic, this.name);
+    const processor = {
+      topic: this.name,
+      group,
+      format: this.#format,
+      handler,
+      attempts,
+      retries: retryPolicy(backoff),
+      deadLetterTopic,
+      setUp: this.#setUp,
+    };
+    return this.#clients.startWorker(() => new TopicProcessor(this.#clients, processor));
+  }
+}

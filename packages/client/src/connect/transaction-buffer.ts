@@ -1,0 +1,73 @@
+// The records of a transaction of `connect()`. They stay in memory until the application's function has returned, so a slow function cannot delay
+// consumers or exceed `transaction.timeout.ms`, and the records of a failed one are simply dropped.
+import { TidemarkError } from '@tidemark/core';
+import type { RecordHeader } from '@tidemark/record';
+import type { ProducerRecord } from '../producer/producer-record.ts';
+
+/** A serialized record. */
+export interface Write {
+  readonly record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
+  /** Resolves when the topic can be written. */
+  readonly setUp: () => Promise<void>;
+}
+
+/** The default of a producer's `buffer.memory`. */
+export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
+/** Estimated size of the objects of a record. */
+const WRITE_BYTES = 128;
+
+/** Pass it as the option `transaction` of `Queue.add` and `Topic.send`. It holds up to 32 MiB. */
+export class TransactionBuffer {
+  readonly #writes: Write[] = [];
+  #sizeBytes = 0;
+  #hasEnded = false;
+  #failure: { readonly error: unknown } | undefined;
+
+  /** @internal */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */
+  add(create: () => Write): Promise<void> {
+    if (this.#hasEnded) {
+      const text = 'the transaction has ended; add its records before its function returns';
+      return Promise.reject(new TidemarkError('INVALID_TXN_STATE', text));
+    }
+    const added = new Promise<void>((resolve) => {
+      try {
+        this.#push(create());
+        resolve();
+      } catch (error) {
+        this.#failure ??= { error };
+        throw error;
+      }
+    });
+    added.catch(() => undefined);
+    return added;
+  }
+
+  /** Resolves with the result of `work` and the records. Rejects if `work` or one of the records has failed. @internal */
+  async collect<T>(
+    work: () => T,
+  ): Promise<{ readonly result: Awaited<T>; readonly writes: readonly Write[] }> {
+    try {
+      const result = await work();
+      if (this.#failure !== undefined) throw this.#failure.error;
+      return { result, writes: this.#writes };
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  #push(write: Write): void {
+    const { key, value, headers } = write.record;
+    this.#sizeBytes += WRITE_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+    for (const header of headers) this.#sizeBytes += header.key.length + (header.value?.length ?? 0);
+    if (this.#sizeBytes > MAX_TRANSACTION_BYTES) {
+      const text = `the transaction has more than ${MAX_TRANSACTION_BYTES} bytes; divide it`;
+      throw new TidemarkError('RECORD_LIST_TOO_LARGE', text);
+    }
+    this.#writes.push(write);
+  }
+}

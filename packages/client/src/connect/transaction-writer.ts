@@ -1,0 +1,72 @@
+// Commits buffered transactions, one after the other. Its transactional ID is random: the group's generation fences the offsets of a process that
+// has lost its partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
+import { TidemarkError } from '@tidemark/core';
+import { newMemberId } from '../group/member-identity.ts';
+import type { OffsetToCommit } from '../group/offset-commits.ts';
+import { Producer } from '../producer/producer.ts';
+import type { ClientOptions } from '../settings/client-settings.ts';
+import type { OffsetSource } from '../transaction/group-metadata.ts';
+import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
+import { MAX_RECORD_BYTES } from './provisioner.ts';
+import type { Write } from './transaction-buffer.ts';
+
+export interface ConsumedOffsets {
+  readonly consumer: OffsetSource;
+  readonly offsets: readonly OffsetToCommit[];
+}
+
+/** After a crash during a commit, consumers of these partitions wait this long. Kafka Streams uses the same value. */
+const TRANSACTION_TIMEOUT_MS = 10_000;
+
+export class TransactionWriter {
+  readonly #options: ClientOptions;
+  readonly #idPrefix: string;
+  #producer: Producer | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(options: ClientOptions, idPrefix: string) {
+    this.#options = options;
+    this.#idPrefix = idPrefix;
+  }
+
+  /** Rejects like `Producer.transaction`. The next commit works after any error. */
+  commit(writes: readonly Write[], consumed?: ConsumedOffsets): Promise<void> {
+    const committed = this.#last.then(() => this.#commit(writes, consumed));
+    this.#last = committed.catch(() => undefined);
+    return committed;
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#isClosed = true;
+    await this.#producer?.close({ timeoutMs });
+  }
+
+  async #commit(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
+    await Promise.all(writes.map(({ setUp }) => setUp()));
+    if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
+    const producer = (this.#producer ??= this.#newProducer());
+    try {
+      await producer.transaction(async (transaction) => {
+        for (const { record } of writes) void transaction.send(record);
+        if (consumed !== undefined) await transaction.sendOffsets(consumed.consumer, consumed.offsets);
+      });
+    } catch (error) {
+      if (error instanceof ProducerFenced || error instanceof TransactionOutcomeUnknown) {
+        this.#producer = undefined;
+        await producer.close({ timeoutMs: 0 });
+      }
+      throw error;
+    }
+  }
+
+  #newProducer(): Producer {
+    const config = {
+      ...this.#options.config,
+      'transactional.id': `${this.#idPrefix}-${newMemberId(this.#options.random ?? Math.random)}`,
+      'transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
+      'max.request.size': MAX_RECORD_BYTES,
+    };
+    return new Producer({ ...this.#options, config });
+  }
+}
