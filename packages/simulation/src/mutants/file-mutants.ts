@@ -18,19 +18,23 @@ export const fileMutants: readonly Mutant[] = [
     find: 'manifest?.logStartOffset ?? 0',
     replace: '0',
     expected: ['deleted-record-back'],
+    profile: 'records',
   },
   {
     name: 'the manifest still lists segments that a truncation removes',
     file: 'log/dist/recovery/manifest.js',
     find: 'await removeIfThere(disk, this.#path);',
     replace: 'this.save = () => Promise.resolve();',
-    expected: ['node-failed'],
+    // The log is not opened again, because it seems to have lost records.
+    expected: ['liveness'],
+    profile: 'records',
   },
   {
     name: 'a file is not synced when it loses its descriptor',
     file: 'log/dist/disk/cached-file.js',
     find: 'await this.#sync(file);',
     replace: 'this.#syncedChanges = this.#changes;',
-    expected: ['lost-write', 'in-sync-behind', 'leader-completeness', 'node-failed'],
+    expected: ['lost-write', 'in-sync-behind', 'leader-completeness', 'liveness'],
+    profile: 'records',
   },
 ];

@@ -14,6 +14,8 @@ export const RECORD_TOPIC = 'records';
 /** An open replica on a running node. */
 export interface OpenReplica {
   readonly id: number;
+  /** Changes when the disk is replaced. */
+  readonly directoryId: string;
   /** Identifies the replica while it is open. */
   readonly replica: object;
   readonly log: PartitionLog;
@@ -32,12 +34,12 @@ export function openReplicas(
   { topic, partition, replicas }: PartitionPlace,
 ): readonly OpenReplica[] {
   const open: OpenReplica[] = [];
-  for (const { id, node } of world.hosts) {
+  for (const { id, key, node } of world.hosts) {
     if (node === undefined || !replicas.includes(id)) continue;
     const replica = node.replicas?.partition(topic, partition as PartitionIndex);
     if (replica === undefined) continue;
     const { log, highWatermark, isLeader, leaderEpoch } = replica;
-    open.push({ id, replica, log, highWatermark, isLeader, leaderEpoch });
+    open.push({ id, directoryId: key.directoryId, replica, log, highWatermark, isLeader, leaderEpoch });
   }
   return open;
 }
@@ -49,6 +51,8 @@ interface SeenPartition {
   committed: number;
   /** Leaders by leader epoch. */
   readonly leaders: Map<number, number>;
+  /** By directory ID: the offset below which the replica has stored an acknowledged deletion. */
+  readonly deleted: Map<string, number>;
 }
 
 export class ReplicaChecks {
@@ -99,7 +103,9 @@ export class ReplicaChecks {
     }
     seen.committed = committed;
     const deletedBefore = this.#history.deletedBefore(seen.name);
-    for (const { id, log } of replicas) {
+    for (const replica of replicas) {
+      const { id, log } = replica;
+      this.#keepsDeletion(seen, replica, deletedBefore);
       const mayLead = place.isr.includes(id) || place.elr.includes(id);
       if (mayLead && log.durableLogStartOffset < deletedBefore) {
         this.#world.violations.report(
@@ -115,6 +121,16 @@ export class ReplicaChecks {
     }
   }
 
+  /** Applies to all replicas, because a node is rarely in sync at its restart, and a fetch soon hides the loss. */
+  #keepsDeletion({ name, deleted }: SeenPartition, replica: OpenReplica, deletedBefore: number): void {
+    const { id, directoryId, log } = replica;
+    const stored = deleted.get(directoryId) ?? 0;
+    deleted.set(directoryId, Math.max(stored, Math.min(log.durableLogStartOffset, deletedBefore)));
+    if (log.logStartOffset >= stored || log.logEndOffset === log.logStartOffset) return;
+    const what = `${name}: node ${id} starts at ${log.logStartOffset}, but had stored the deletion below ${stored}`;
+    this.#world.violations.report('deleted-record-back', what);
+  }
+
   #seen({ topic, partition }: PartitionPlace): SeenPartition {
     let partitions = this.#partitions.get(topic);
     if (partitions === undefined) this.#partitions.set(topic, (partitions = []));
@@ -122,6 +138,7 @@ export class ReplicaChecks {
       name: partitionName(topic, partition),
       committed: 0,
       leaders: new Map(),
+      deleted: new Map(),
     });
   }
 
