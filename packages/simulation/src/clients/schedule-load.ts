@@ -6,6 +6,7 @@ import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
+import { RECURRING_PREFIX, RecurringLoad } from './recurring-load.ts';
 import { ScheduleHistory } from './schedule-history.ts';
 import { TopicChanges } from './topic-changes.ts';
 
@@ -18,12 +19,20 @@ export interface ScheduleLoadOptions {
   readonly lingerMs: number;
   /** One in this number of records is written in a transaction, and half of these are aborted. 0: none. */
   readonly transactionOneIn: number;
+  /** Whether retention removes records as soon as the auditor has read past them. Default: false. */
+  readonly hasRetention?: boolean | undefined;
+  /** `schedules.max.records.per.partition`. Undefined: the default. */
+  readonly maxWaiting?: number | undefined;
+  /** Whether the topic also has a recurring record. Default: false. */
+  readonly hasRecurring?: boolean | undefined;
 }
 
 const TOPIC = `${LATER_TOPIC_PREFIX}all`;
 const WRITER = 'later-writer';
 const AUDITOR = 'later-auditor';
 const AFTER_ERROR_MS = 50;
+/** Well below the time from the start of a broker to its first retention check. */
+const HOLD_MS = 50;
 const CONFIG = { 'request.timeout.ms': 1_000, 'delivery.timeout.ms': 5_000, 'max.block.ms': 3_000 };
 
 export class ScheduleLoad {
@@ -37,6 +46,11 @@ export class ScheduleLoad {
   readonly #admin: Admin;
   readonly #producer: Producer<Uint8Array, string>;
   readonly #transactional: Producer<Uint8Array, string>;
+  readonly #recurring: RecurringLoad;
+  /** The offset after the last record that the auditor has read, by partition. */
+  readonly #audited = new Map<number, number>();
+  /** The brokers that keep records for the auditor. */
+  readonly #holding = new WeakSet<object>();
   #written = 0;
   #underWay = 0;
   #isTransacting = false;
@@ -49,6 +63,7 @@ export class ScheduleLoad {
     this.#options = options;
     this.#prng = prng;
     this.#history = new ScheduleHistory(world);
+    this.#recurring = new RecurringLoad(world);
     this.#topics = new TopicChanges(world, network, [TOPIC], options.partitions, prng.fork('topics'));
     this.#process = new ClientProcess(world, network, WRITER, prng.fork('writer'));
     const config = { ...CONFIG, 'linger.ms': options.lingerMs };
@@ -73,6 +88,15 @@ export class ScheduleLoad {
     void this.#topics.createAll();
     this.#next();
     void this.#audit();
+    if (this.#options.hasRetention === true) this.#holdUnread();
+    if (this.#options.hasRecurring !== true) return;
+    void this.#recurring.run(
+      this.#admin,
+      TOPIC,
+      this.#process,
+      this.#prng.fork('recurring'),
+      () => this.#isCalm,
+    );
   }
 
   calm(): void {
@@ -90,6 +114,21 @@ export class ScheduleLoad {
   check(): void {
     const { acknowledged, delivered, cancelled } = this.#history;
     this.#world.clock.trace.note('scheduled', acknowledged, delivered, cancelled);
+    this.#recurring.check();
+  }
+
+  /** The auditor must see every delivery. It passes over scheduled records, so that only their own holder keeps them. */
+  #holdUnread(): void {
+    for (const { node } of this.#world.hosts) {
+      const floors = node?.replicas?.floors;
+      if (floors === undefined || this.#holding.has(floors)) continue;
+      this.#holding.add(floors);
+      floors.add({
+        name: 'records that the auditor has not read',
+        neededFrom: ({ topic, index }) => (topic === TOPIC ? (this.#audited.get(index) ?? 0) : Infinity),
+      });
+    }
+    this.#world.clock.after(HOLD_MS, () => this.#holdUnread());
   }
 
   #next(): void {
@@ -200,7 +239,9 @@ export class ScheduleLoad {
         if (!isReading) await consumer.assignAll([TOPIC]);
         isReading = true;
         for (const { partition, offset, timestampMs, value } of await consumer.poll({ timeoutMs: 200 })) {
-          this.#history.read(value ?? '', partition, offset, timestampMs);
+          this.#audited.set(partition, offset + 1);
+          if (value?.startsWith(RECURRING_PREFIX) === true) this.#recurring.read(offset, timestampMs);
+          else this.#history.read(value ?? '', partition, offset, timestampMs);
         }
       } catch (error) {
         this.#world.clock.trace.note('audit error', String(error));

@@ -56,6 +56,33 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
       "before = record.type === 'cancelled' ? undefined : waiting.remove(offset);\n        if (record.type === 'cancelled')",
     expected: ['scheduled-twice'],
   },
+  {
+    name: 'retention does not wait for scheduled records',
+    file: 'runtime/dist/schedule/schedule-forwarder.js',
+    find: 'const acceptedEnd = this.#led.get(partition)?.acceptedEnd ?? 0;',
+    replace: 'const acceptedEnd = this.#led.has(partition) ? partition.log.logEndOffset : 0;',
+    expected: ['liveness'],
+    profile: 'clients',
+    seeds: 30,
+  },
+  {
+    name: 'only the leader keeps scheduled records',
+    file: 'runtime/dist/schedule/schedule-forwarder.js',
+    find: 'if (isInternalTopic(partition.topic))',
+    replace: 'if (isInternalTopic(partition.topic) || !partition.isLeader)',
+    expected: ['liveness'],
+    profile: 'clients',
+    seeds: 30,
+  },
+  {
+    name: 'declaring a recurring record drops the time that is due',
+    file: 'schedule/dist/recurring-decision.js',
+    find: 'const dueMs = known !== undefined && known.dueMs <= timestampMs ? known.dueMs : next.dueMs;',
+    replace: 'const { dueMs } = CronSchedule.parse(expression, timeZone, timestampMs);',
+    expected: ['recurring-time-skipped'],
+    profile: 'clients',
+    seeds: 30,
+  },
 ];
 
 export const scheduleMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'later' }));

@@ -80,6 +80,8 @@ export const checkerNames = [
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */
   'scheduled-early',
+  /** A recurring record was not delivered for a time that a response had named. */
+  'recurring-time-skipped',
   /** A record of a share group overtook an unfinished one with the same key. */
   'key-order',
   /** The dead letter of a record has no or other content, or the record was accepted. */

@@ -153,6 +153,9 @@ function drawLater(prng: SimPrng): ScheduleLoadOptions {
     maxDelayMs: [100, 1_000, 5_000][prng.below(3)]!,
     lingerMs: [0, 0, 20][prng.below(3)]!,
     transactionOneIn: [0, 5][prng.below(2)]!,
+    hasRetention: prng.chance(2),
+    maxWaiting: prng.chance(4) ? 20 : undefined,
+    hasRecurring: prng.chance(2),
   };
 }
 

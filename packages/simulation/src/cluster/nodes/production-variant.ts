@@ -7,6 +7,7 @@ import { type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import { metadataLogConfig, type ReplicationSettings, type TopicSettings } from '@tidemark/runtime';
 import { SimPrng } from '../../ports/sim-prng.ts';
+import { type ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { type Loads } from '../loads/loads.ts';
 
 const simulatedLimits: RaftLimits = {
@@ -39,6 +40,8 @@ export interface Variant {
   readonly hasKafkaListener: boolean;
   /** Whether everything expires as quickly as `OutageLoad` needs it. */
   readonly hasOutages: boolean;
+  /** The workload of scheduled records, which needs some settings. */
+  readonly later: ScheduleLoadOptions | undefined;
   /** `metadata.version.initial` */
   readonly initialLevel: number;
   /** Topic settings by their overrides as JSON. */
@@ -90,7 +93,11 @@ export function variantOf(seed: number, loads: Loads): Variant {
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
     maxOpenFiles: new SimPrng(seed).fork('descriptors').below(4) === 0 ? 8 : undefined,
-    hasUpkeep: loads.upkeep !== undefined || loads.outages !== undefined,
+    hasUpkeep:
+      loads.upkeep !== undefined ||
+      loads.outages !== undefined ||
+      loads.clients?.later?.hasRetention === true,
+    later: loads.clients?.later,
     hasOutages: loads.outages !== undefined,
     hasKafkaListener: loads.kafka !== undefined,
     initialLevel: loads.upgradeAtMs === undefined ? METADATA_VERSION_LEVEL : 1,

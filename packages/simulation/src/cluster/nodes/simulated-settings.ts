@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import { type LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings, topicSettings, type TopicSettings } from '@tidemark/runtime';
+import { LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import { type Variant } from './production-variant.ts';
@@ -115,7 +116,7 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, initialLevel, configs }: Variant,
+  { unreachableMs, initialLevel, configs, later }: Variant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -132,6 +133,7 @@ function configOf(
     'transaction.state.log.num.partitions=2',
     'share.coordinator.state.topic.num.partitions=2',
     'schedules.topic.num.partitions=2',
+    ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
   ].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
   if (!resolved.ok) throw new RangeError(describeProblems(resolved.problems));
@@ -167,6 +169,9 @@ function topicSettingsOf(
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;
   const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
+  if (variant.later?.hasRetention === true && topic.startsWith(LATER_TOPIC_PREFIX)) {
+    return simulated(variant, settings, { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 });
+  }
   return simulated(variant, settings, {
     segmentBytes,
     retentionMs: NO_LIMIT,
