@@ -3,7 +3,7 @@ import { failure } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { encodePayload } from '@tidemark/schedule';
 import { expect } from 'chai';
-import type { BrokerContext, Call } from '@tidemark/api';
+import { openToAll, type BrokerContext, type Call } from '@tidemark/api';
 import { cancelScheduledRecords } from '../src/requests/schedule/cancel-scheduled-records.ts';
 import { putRecurringRecords } from '../src/requests/schedule/put-recurring-records.ts';
 import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-records.ts';
@@ -31,6 +31,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   };
   const context = {
     metadata: { readBarrier },
+    authorizer: openToAll,
     replicas: {
       findPartition: ({ topic, partition }: { readonly topic: string; readonly partition: number }) => ({
         ...{ topic, topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', index: partition, lastStableOffset: 1 },

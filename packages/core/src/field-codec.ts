@@ -264,6 +264,19 @@ export function optional<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
   };
 }
 
+/**
+ * An optional field that a later version has appended to a message. Earlier versions do not write it, and do not read this far. Only other
+ * trailing fields can follow, and these must be undefined if this one is.
+ */
+export function trailing<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
+  return {
+    write: (writer, value) => {
+      if (value !== undefined) codec.write(writer, value);
+    },
+    read: (reader) => (reader.left === 0 ? undefined : codec.read(reader)),
+  };
+}
+
 /** A count followed by the members. Each member must take at least one byte. */
 export function listOf<T>(codec: FieldCodec<T>): FieldCodec<readonly T[]> {
   return {

@@ -189,8 +189,9 @@ export class ProducePath {
     const valid = this.validate(partition.settings, request.bytes, nowMs, 0, production.headerRule);
     if (!valid.ok) return reject(valid);
     const { bytes } = request;
+    const owner = this.#image().allows('scheduleOwners') ? production.principal : undefined;
     const produced: ProducedBatches | Failure = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
-      ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs)
+      ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs, owner)
       : { ...valid, bytes };
     if (!produced.ok) return reject(produced);
     const admitted = this.schedules?.admit(

@@ -56,6 +56,8 @@ export interface ProduceRequest {
   readonly partitions: readonly ProducePartition[];
   /** Required for transactional batches. The caller must have authorized it. */
   readonly transactionalId?: string | undefined;
+  /** Becomes the owner of scheduled records. */
+  readonly principal?: string | undefined;
   /** See `TransactionJoin`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
   /** Checks record headers that depend on the producer's permissions. */

@@ -20,6 +20,7 @@ import {
   optional,
   struct,
   text,
+  trailing,
   type Failure,
   type FieldCodec,
   type Offset,
@@ -73,6 +74,8 @@ interface HiddenRecord {
   readonly isDelay: boolean;
   readonly timeMs: number;
   readonly payload: Uint8Array;
+  /** The principal of the producer. Only the first record of a batch has it, because it can be longer than the records. */
+  readonly owner?: string | undefined;
 }
 
 interface ScheduledInBatch {
@@ -107,6 +110,7 @@ const hiddenCodec = struct<HiddenRecord>({
   isDelay: flag,
   timeMs: integer<number>(Number.MAX_SAFE_INTEGER),
   payload: byteString,
+  owner: trailing(text),
 });
 
 /**
@@ -117,6 +121,7 @@ export function hideScheduled(
   requested: readonly { readonly bytes: Uint8Array; readonly mayHide: boolean }[],
   nowMs: TimestampMs,
   codecs: Codecs,
+  owner?: string,
 ): HiddenBatches | Failure {
   const batches: Uint8Array[] = [];
   /** Scheduled records of batches with others. */
@@ -138,7 +143,7 @@ export function hideScheduled(
     else if (hidden.size === header.recordCount) {
       const { producerId, producerEpoch, baseSequence, isTransactional, compression } = header;
       const producer = { producerId, producerEpoch, baseSequence, isTransactional, compression };
-      batches.push(controlBatch([...hidden.values()], nowMs, codecs, producer));
+      batches.push(controlBatch([...hidden.values()], owner, nowMs, codecs, producer));
     } else {
       const isKept = ({ offset }: { readonly offset: number }): boolean =>
         !hidden.has(offset - header.baseOffset);
@@ -158,7 +163,7 @@ export function hideScheduled(
   const records = apart.map((record, at) => ({ ...record, distance: record.distance + shift - at }));
   return {
     ok: true,
-    batches: [controlBatch(records, nowMs, codecs, { compression }), ...batches],
+    batches: [controlBatch(records, owner, nowMs, codecs, { compression }), ...batches],
     shift,
     count,
   };
@@ -172,16 +177,20 @@ export function readHidden(hidden: Uint8Array, codecs: Codecs): readonly Request
   const records: RequestedRecord[] = [];
   const cursor = new RecordCursor({ codecs, showControlRecords: true });
   cursor.load(hidden);
+  let owner: string | undefined;
   while (cursor.next()) {
     const [key, value] = [cursor.key(), cursor.value()];
     if (value === null || key?.join() !== CONTROL_KEY.join()) continue;
-    const { distance, transactionOf, isDelay, timeMs, payload } = hiddenCodec.read(new FieldReader(value));
+    const record = hiddenCodec.read(new FieldReader(value));
+    const { distance, transactionOf, isDelay, timeMs, payload } = record;
+    owner ??= record.owner;
     const { offset, leaderEpoch, timestampMs } = cursor;
     records.push({
       offset: (offset + distance) as Offset,
       source: { offset, leaderEpoch },
       dueMs: isDelay ? timestampMs + timeMs : timeMs,
       ...{ delayMs: isDelay ? timeMs : undefined, transactionOf, payload },
+      owner,
     });
   }
   return cursor.failure ?? records;
@@ -250,12 +259,15 @@ function scheduledIn(batch: Uint8Array, nowMs: TimestampMs, codecs: Codecs): Sch
 
 function controlBatch(
   records: readonly HiddenRecord[],
+  owner: string | undefined,
   nowMs: TimestampMs,
   codecs: Codecs,
   producer: Parameters<BatchBuilder['build']>[0] = {},
 ): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 1_024 });
-  for (const record of records) builder.append(nowMs, CONTROL_KEY, encoded(hiddenCodec, record));
+  for (const [at, record] of records.entries()) {
+    builder.append(nowMs, CONTROL_KEY, encoded(hiddenCodec, at === 0 ? { ...record, owner } : record));
+  }
   return builder.build({ ...producer, codecs, isControl: true });
 }
 

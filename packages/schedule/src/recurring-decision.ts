@@ -1,8 +1,9 @@
 // Decides on requests for recurring records, and on their next time.
 
-import { failure, isFailure, type TimestampMs } from '@tidemark/core';
+import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import { CronSchedule } from './cron-schedule.ts';
 import type { DestinationState } from './destination.ts';
+import { checkOwner, isSameOwner, type Requester } from './ownership.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type { ScheduleRequestOf, ScheduleResponseOf } from './schedule-request.ts';
 
@@ -19,7 +20,7 @@ const MAX_NAME_LENGTH = 249;
 /** Applications declare their recurring records at every start. That must neither drop a time nor repeat one. */
 export function repeat(
   state: DestinationState,
-  { name, expression, timeZone, payload, samePayloadAt }: ScheduleRequestOf<'repeat'>,
+  { name, expression, timeZone, payload, samePayloadAt, requester, owner }: ScheduleRequestOf<'repeat'>,
   timestampMs: TimestampMs,
 ): Decision<'repeat'> {
   const { destination, recurring, progress } = state;
@@ -30,9 +31,14 @@ export function repeat(
   }
   const known = recurring.get(name);
   const hasSameTimes = known?.expression === expression && known.timeZone === timeZone;
+  const denied = checkChange(state, name, requester);
   if (hasSameTimes && known.storedAt === samePayloadAt) {
-    return { records: [], response: { ok: true, dueMs: known.dueMs } };
+    // An application can go on declaring a record from before there were owners, although it may not change it.
+    const keepsOwner =
+      denied === undefined ? isSameOwner(known.owner, owner ?? known.owner) : known.owner === undefined;
+    if (keepsOwner) return { records: [], response: { ok: true, dueMs: known.dueMs } };
   }
+  if (denied !== undefined) return refuse(denied);
   if (progress.recurring === name) return refuse(busy(name));
   if (known === undefined && recurring.size >= MAX_RECURRING) {
     const message = `the partition has ${recurring.size} recurring records, which is the limit: cancel others first`;
@@ -41,11 +47,25 @@ export function repeat(
   const next = hasSameTimes ? known : CronSchedule.parse(expression, timeZone, timestampMs);
   if (isFailure(next)) return refuse(next);
   const dueMs = known !== undefined && known.dueMs <= timestampMs ? known.dueMs : next.dueMs;
-  const record = { type: 'recurring', destination, name, expression, timeZone, dueMs, payload } as const;
+  const record = {
+    type: 'recurring',
+    destination,
+    name,
+    expression,
+    timeZone,
+    dueMs,
+    payload,
+    owner,
+  } as const;
   return { records: [record], response: { ok: true, dueMs } };
 }
 
-export function cancelRecurring(state: DestinationState, name: string): Decision<'cancelRecurring'> {
+export function cancelRecurring(
+  state: DestinationState,
+  { name, requester }: ScheduleRequestOf<'cancelRecurring'>,
+): Decision<'cancelRecurring'> {
+  const denied = checkChange(state, name, requester);
+  if (denied !== undefined) return { records: [], response: denied };
   if (state.progress.recurring === name) return { records: [], response: busy(name) };
   const isKnown = state.recurring.get(name) !== undefined;
   return {
@@ -75,6 +95,15 @@ export const removal = ({ destination }: DestinationState, name: string): readon
   { type: 'recurringRemoved', destination, name },
   { type: 'occurrence', destination, name, dueMs: undefined },
 ];
+
+function checkChange(
+  { recurring }: DestinationState,
+  name: string,
+  requester: Requester | undefined,
+): Failure | undefined {
+  const known = recurring.get(name);
+  return known && checkOwner(requester, known.owner?.principal, `the recurring record ${name}`);
+}
 
 const busy = (name: string): ReturnType<typeof failure> =>
   failure(

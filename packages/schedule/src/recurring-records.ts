@@ -1,6 +1,6 @@
 // The recurring records of one partition, by name. There are few of them, so that the next one is searched after each change.
 
-import type { TimestampMs } from '@tidemark/core';
+import type { Owner, TimestampMs } from '@tidemark/core';
 
 export interface RecurringRecord {
   readonly name: string;
@@ -14,6 +14,8 @@ export interface RecurringRecord {
   readonly storedAt: number;
   /** Size of key, value and headers. */
   readonly sizeBytes: number;
+  /** The client that has put it. Undefined if it was stored without one. */
+  readonly owner: Owner | undefined;
 }
 
 export class RecurringRecords {

@@ -14,6 +14,7 @@ import {
   type Progress,
   type SourcePosition,
 } from './destination.ts';
+import { checkOwner } from './ownership.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type {
   DeliveryId,
@@ -94,13 +95,13 @@ function decideFor(
     case 'accept':
       return accept(state, request);
     case 'cancel':
-      return cancel(state, request.offset);
+      return cancel(state, request);
     case 'reschedule':
       return reschedule(state, request);
     case 'repeat':
       return repeat(state, request, timestampMs);
     case 'cancelRecurring':
-      return cancelRecurring(state, request.name);
+      return cancelRecurring(state, request);
     case 'forget':
       return forget(state);
     case 'delivered': {
@@ -132,20 +133,26 @@ function accept(
 ): ScheduleDecision<'accept'> {
   const records: ScheduleRecord[] = [];
   let accepted: SourcePosition = progress.accepted;
-  for (const { source, offset, dueMs, payload } of request.records) {
+  for (const { source, offset, dueMs, payload, owner } of request.records) {
     if (!isAfter(source, accepted)) continue;
     accepted = source;
-    records.push({ type: 'waiting', destination, offset, source, dueMs, payload });
+    records.push({ type: 'waiting', destination, offset, source, dueMs, payload, owner });
   }
   return { records, response: { ok: true, accepted, waitingCount: waiting.size + records.length } };
 }
 
-function cancel(state: DestinationState, offset: Offset): ScheduleDecision<'cancel'> {
+function cancel(
+  state: DestinationState,
+  { offset, requester }: ScheduleRequestOf<'cancel'>,
+): ScheduleDecision<'cancel'> {
   const { destination, waiting, cancelled } = state;
-  if (waiting.get(offset) === undefined) {
+  const record = waiting.get(offset);
+  if (record === undefined) {
     const result = cancelled.has(offset) ? 'CANCELLED' : missing(state, offset);
     return { records: [], response: { ok: true, result } };
   }
+  const denied = checkOwner(requester, record.owner, `scheduled record ${offset}`);
+  if (denied !== undefined) return { records: [], response: denied };
   const records: ScheduleRecord[] = [{ type: 'cancelled', destination, offset }];
   const forgotten = nextToForget(cancelled);
   if (forgotten !== undefined) records.push({ type: 'removed', destination, offset: forgotten });
@@ -154,16 +161,20 @@ function cancel(state: DestinationState, offset: Offset): ScheduleDecision<'canc
 
 function reschedule(
   state: DestinationState,
-  { offset, dueMs, payload }: ScheduleRequestOf<'reschedule'>,
+  { offset, dueMs, payload, requester }: ScheduleRequestOf<'reschedule'>,
 ): ScheduleDecision<'reschedule'> {
   const { destination, waiting, cancelled } = state;
-  if (waiting.get(offset) === undefined) {
+  const record = waiting.get(offset);
+  if (record === undefined) {
     const result = cancelled.has(offset) ? 'CANCELLED' : missing(state, offset);
     return { records: [], response: { ok: true, result } };
   }
+  const { owner } = record;
+  const denied = checkOwner(requester, owner, `scheduled record ${offset}`);
+  if (denied !== undefined) return { records: [], response: denied };
   // The lowest position, because this is not a new one.
   const { accepted: source } = NO_PROGRESS;
-  const waitingNow = { type: 'waiting', destination, offset, source, dueMs, payload } as const;
+  const waitingNow = { type: 'waiting', destination, offset, source, dueMs, payload, owner } as const;
   return { records: [waitingNow, progressOf(state)], response: { ok: true, result: 'RESCHEDULED' } };
 }
 

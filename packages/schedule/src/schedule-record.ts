@@ -9,9 +9,11 @@ import {
   integer,
   listOf,
   optional,
+  ownerCodec,
   MalformedRecord,
   struct,
   text,
+  trailing,
   uuid,
   type DecodedRecord,
   type EncodedRecord,
@@ -19,6 +21,7 @@ import {
   type FieldCodec,
   type LeaderEpoch,
   type Offset,
+  type Owner,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,
@@ -34,6 +37,8 @@ export interface WaitingContents {
   readonly dueMs: TimestampMs;
   /** Key, value and headers. Only the caller knows their encoding. */
   readonly payload: Uint8Array;
+  /** A principal. Format `scheduleOwners`. */
+  readonly owner?: string | undefined;
 }
 
 interface OfRecurring {
@@ -48,6 +53,8 @@ export interface RecurringContents {
   /** The first time. */
   readonly dueMs: TimestampMs;
   readonly payload: Uint8Array;
+  /** Format `scheduleOwners`. */
+  readonly owner?: Owner | undefined;
 }
 
 interface OfRecord {
@@ -99,12 +106,14 @@ const recurringCodec = struct<RecurringContents>({
   timeZone: text,
   dueMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER),
   payload: byteString,
+  owner: trailing(ownerCodec),
 });
 const timestampCodec = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
 const waitingCodec = struct<WaitingContents>({
   source: sourceCodec,
   dueMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER),
   payload: byteString,
+  owner: trailing(text),
 });
 
 export function encodeScheduleRecord(record: ScheduleRecord): EncodedRecord {

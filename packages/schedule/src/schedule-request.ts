@@ -1,7 +1,16 @@
 // The requests to the coordinator of a partition of `__schedules`.
 
-import type { Failure, Offset, ProducerEpoch, ProducerId, RequestId, TimestampMs } from '@tidemark/core';
+import type {
+  Failure,
+  Offset,
+  Owner,
+  ProducerEpoch,
+  ProducerId,
+  RequestId,
+  TimestampMs,
+} from '@tidemark/core';
 import type { Destination, SourcePosition } from './destination.ts';
+import type { Requester } from './ownership.ts';
 
 export interface ScheduledRecord {
   /** As in the receipt of the producer. */
@@ -12,6 +21,8 @@ export interface ScheduledRecord {
   readonly dueMs: TimestampMs;
   /** Key, value and headers without those of the schedule. */
   readonly payload: Uint8Array;
+  /** The principal of the producer. */
+  readonly owner?: string | undefined;
 }
 
 /** Identifies a delivery of a destination. */
@@ -20,21 +31,26 @@ export interface DeliveryId {
   readonly baseSequence: number;
 }
 
+/** A change that a client requests. See `checkOwner`. */
+interface Change {
+  readonly requester?: Requester | undefined;
+}
+
 interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
   /** In the order of their positions. Returns the last accepted position and the number of waiting records, also without records. */
   readonly accept: { readonly destination: Destination; readonly records: readonly ScheduledRecord[] };
-  readonly cancel: { readonly destination: Destination; readonly offset: Offset };
+  readonly cancel: Change & { readonly destination: Destination; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
-  readonly reschedule: {
+  readonly reschedule: Change & {
     readonly destination: Destination;
     readonly offset: Offset;
     readonly dueMs: TimestampMs;
     readonly payload: Uint8Array;
   };
   /** Adds or replaces a recurring record. */
-  readonly repeat: {
+  readonly repeat: Change & {
     readonly destination: Destination;
     /** Unique per destination. */
     readonly name: string;
@@ -45,8 +61,9 @@ interface Requests {
     readonly payload: Uint8Array;
     /** The offset of a record in `__schedules` with the same payload, if the caller has found one. The shard does not keep payloads. */
     readonly samePayloadAt?: number | undefined;
+    readonly owner?: Owner | undefined;
   };
-  readonly cancelRecurring: { readonly destination: Destination; readonly name: string };
+  readonly cancelRecurring: Change & { readonly destination: Destination; readonly name: string };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
   readonly forget: { readonly destination: Destination };
   /** The records of this delivery are committed in the log of the topic. */

@@ -113,9 +113,9 @@ function apply(state: DestinationState, record: OfDestination, storedAt: number)
     case 'progress':
       return applyProgress(state, record.progress);
     case 'recurring': {
-      const { name, expression, timeZone, dueMs, payload } = record;
+      const { name, expression, timeZone, dueMs, payload, owner } = record;
       const sizeBytes = payload.length;
-      return setRecurring(state, name, { name, expression, timeZone, dueMs, storedAt, sizeBytes });
+      return setRecurring(state, name, { name, expression, timeZone, dueMs, storedAt, sizeBytes, owner });
     }
     case 'occurrence': {
       const known = state.recurring.get(record.name);
@@ -143,8 +143,8 @@ function applyToWaiting(state: DestinationState, record: OfWaiting, storedAt: nu
   const wasCancelled = cancelled.delete(offset);
   let before: WaitingRecord | undefined;
   if (record.type === 'waiting') {
-    const { source, dueMs, payload } = record;
-    before = waiting.put({ offset, dueMs, storedAt, sizeBytes: payload.length });
+    const { source, dueMs, payload, owner } = record;
+    before = waiting.put({ offset, dueMs, storedAt, sizeBytes: payload.length, owner });
     if (isAfter(source, progress.accepted)) state.progress = { ...progress, accepted: source };
   } else {
     before = waiting.remove(offset);
@@ -169,7 +169,10 @@ function applyProgress(state: DestinationState, progress: Progress): Undo {
   }
   const taken = progress.delivering.flatMap((offset) => waiting.remove(offset) ?? []);
   const due = progress.recurring === undefined ? undefined : recurring.get(progress.recurring);
-  state.delivering = due === undefined ? taken : [{ ...due, offset: -1 }];
+  state.delivering =
+    due === undefined
+      ? taken
+      : [{ offset: -1, dueMs: due.dueMs, storedAt: due.storedAt, sizeBytes: due.sizeBytes }];
   return () => {
     state.progress = previous;
     state.delivering = delivering;

@@ -1,6 +1,7 @@
-// The scheduled records of one partition, ordered by due time and then by offset. Each takes 32 bytes in typed arrays, so that millions can
+// The scheduled records of one partition, ordered by due time and then by offset. Each takes 36 bytes in typed arrays, so that millions can
 // wait. Removed records keep their slot until `shrink`.
 
+import { PrincipalIds } from './principal-ids.ts';
 import { SlotHeap } from './slot-heap.ts';
 
 export interface WaitingRecord {
@@ -12,6 +13,8 @@ export interface WaitingRecord {
   readonly storedAt: number;
   /** Size of key, value and headers. */
   readonly sizeBytes: number;
+  /** The principal of its producer. Undefined if it was stored without one. */
+  readonly owner?: string | undefined;
 }
 
 const FIRST_CAPACITY = 16;
@@ -26,6 +29,8 @@ export class WaitingRecords {
   #storedAt = new Float64Array(FIRST_CAPACITY);
   /** Size plus 1; 0 for removed records. */
   #sizes = new Uint32Array(FIRST_CAPACITY);
+  #owners = new Uint32Array(FIRST_CAPACITY);
+  #principals = new PrincipalIds();
   #slotCount = 0;
   #size = 0;
   /**
@@ -63,6 +68,7 @@ export class WaitingRecords {
     this.#dueMs[slot] = record.dueMs;
     this.#storedAt[slot] = record.storedAt;
     this.#sizes[slot] = record.sizeBytes + 1;
+    this.#owners[slot] = this.#principals.idOf(record.owner);
     if (known < 0) this.#heap.push(slot);
     else this.#heap.move(slot);
     if (this.#unsorted.size > Math.max(MIN_UNSORTED, this.#slotCount / 8)) this.#rebuild();
@@ -147,6 +153,7 @@ export class WaitingRecords {
       dueMs: this.#dueMs[slot]!,
       storedAt: this.#storedAt[slot]!,
       sizeBytes: this.#sizes[slot]! - 1,
+      owner: this.#principals.principalOf(this.#owners[slot]!),
     };
   }
 
@@ -180,12 +187,12 @@ export class WaitingRecords {
   }
 
   #grow(): void {
-    this.#offsets = doubled(this.#offsets);
-    this.#dueMs = doubled(this.#dueMs);
-    this.#storedAt = doubled(this.#storedAt);
-    const sizes = new Uint32Array(2 * this.#sizes.length);
-    sizes.set(this.#sizes);
-    this.#sizes = sizes;
+    const capacity = 2 * this.#offsets.length;
+    this.#offsets = copied(this.#offsets, new Float64Array(capacity));
+    this.#dueMs = copied(this.#dueMs, new Float64Array(capacity));
+    this.#storedAt = copied(this.#storedAt, new Float64Array(capacity));
+    this.#sizes = copied(this.#sizes, new Uint32Array(capacity));
+    this.#owners = copied(this.#owners, new Uint32Array(capacity));
   }
 
   /** Moves these slots to new arrays. */
@@ -194,14 +201,19 @@ export class WaitingRecords {
     this.#dueMs = picked(this.#dueMs, slots, new Float64Array(capacity));
     this.#storedAt = picked(this.#storedAt, slots, new Float64Array(capacity));
     this.#sizes = picked(this.#sizes, slots, new Uint32Array(capacity));
+    this.#owners = picked(this.#owners, slots, new Uint32Array(capacity));
     this.#slotCount = slots.length;
+    const known = this.#principals;
+    if (known.size <= slots.length) return;
+    // Forgets the principals that have no records any more.
+    this.#principals = new PrincipalIds();
+    this.#owners = this.#owners.map((id) => this.#principals.idOf(known.principalOf(id)));
   }
 }
 
-function doubled(values: Float64Array): Float64Array<ArrayBuffer> {
-  const larger = new Float64Array(2 * values.length);
-  larger.set(values);
-  return larger;
+function copied<T extends Float64Array | Uint32Array>(values: T, into: T): T {
+  into.set(values);
+  return into;
 }
 
 function picked<T extends Float64Array | Uint32Array>(values: T, slots: Int32Array, into: T): T {

@@ -37,6 +37,8 @@ export interface ItemsRule {
   readonly transactionalId?: AclOperation;
   /** This operation on the cluster allows all items. */
   readonly orCluster?: AclOperation;
+  /** This operation on the resource of an item allows it, too. */
+  readonly orOperation?: AclOperation;
   /** The items of the response have no error field, so a denied item rejects the whole request. */
   readonly whole?: boolean;
 }

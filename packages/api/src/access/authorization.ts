@@ -141,7 +141,7 @@ export class Authorization {
     if (rule.orCluster !== undefined && this.#onCluster(rule.orCluster)) return { request };
     const all = (request as Items)[rule.request] ?? [];
     const items = all.map((item) => rule.item(item, this.#parts.topicNames));
-    const refusals = items.map((item) => this.#refusalOf(item));
+    const refusals = items.map((item) => this.#refusalOf(item, rule));
     const first = refusals.find(isThere);
     if (first === undefined) return { request, ...(rule.whole === true ? this.#visibleTopics(rule) : {}) };
     if (rule.whole === true) return this.#denied(first);
@@ -166,8 +166,12 @@ export class Authorization {
   }
 
   /** Returns undefined if the item is allowed. */
-  #refusalOf({ operation, type, names, given }: Item): WireError | undefined {
-    const refused = names.find((name) => !this.#allows(operation, type, name));
+  #refusalOf({ operation, type, names, given }: Item, { orOperation }: ItemsRule): WireError | undefined {
+    const refused = names.find(
+      (name) =>
+        !this.#allows(operation, type, name) &&
+        (orOperation === undefined || !this.#allows(orOperation, type, name)),
+    );
     if (refused === undefined) return undefined;
     const { caller } = this.#parts;
     if (type !== 'topic') return errorDetail(errors[type], refusalText(caller, operation, type, refused));

@@ -19,6 +19,8 @@ export interface ScheduledRecord extends TopicPartition {
   readonly deliverAtMs: number;
   /** Size of key, value and headers. */
   readonly sizeBytes: number;
+  /** The principal of the producer, such as `User:ann`. Undefined if the record was stored below `metadata.version` 2. */
+  readonly owner: string | undefined;
   /** Only if it was requested. */
   readonly content?: ScheduledContent;
 }
@@ -71,6 +73,8 @@ export interface RecurringRecord extends TopicPartition {
   readonly timeZone: string;
   /** In milliseconds since the Unix epoch. */
   readonly nextAtMs: number;
+  /** The principal that has put the record. Undefined if it was stored below `metadata.version` 2. */
+  readonly owner: string | undefined;
 }
 
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
@@ -101,9 +105,10 @@ export class ScheduleCalls {
         ),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.records.map(({ offset, deliverAtMs, sizeBytes, content }) => ({
+    return answer!.records.map(({ offset, deliverAtMs, sizeBytes, owner, content }) => ({
       ...{ topic, partition, offset, deliverAtMs, sizeBytes },
       topicId: answer!.topicId,
+      owner: owner || undefined,
       ...(content === null ? {} : { content: contentOf(content) }),
     }));
   }
@@ -134,8 +139,9 @@ export class ScheduleCalls {
         channel.unary(scheduleService.ListRecurringRecords, { partitions }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.records.map(({ name, cron, timeZone, nextAtMs }) => ({
+    return answer!.records.map(({ name, cron, timeZone, nextAtMs, owner }) => ({
       ...{ topic, partition, name, cron, timeZone, nextAtMs },
+      owner: owner || undefined,
     }));
   }
 

@@ -33,6 +33,6 @@ export const scheduleSpecs = {
   'schedules.max.records.per.partition': int(10_000_000, {
     own: true,
     min: 1,
-    doc: 'How many scheduled records can wait for a partition. Each takes 32 to 64 bytes of memory on the broker that coordinates them. Produce requests that would exceed the limit are rejected with POLICY_VIOLATION.',
+    doc: 'How many scheduled records can wait for a partition. Each takes 36 to 72 bytes of memory on the broker that coordinates them. Produce requests that would exceed the limit are rejected with POLICY_VIOLATION.',
   }),
 };

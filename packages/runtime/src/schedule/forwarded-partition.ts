@@ -295,6 +295,7 @@ export class ForwardedPartition implements PartitionWatcher {
       const answer = await schedules.ask('accept', {
         ...{ destination: this.#destination, sentAtMs },
         records: records.map((record) => this.#sent(record, sentAtMs)),
+        owners: records.map(({ owner }) => owner),
       });
       this.#refusal = isFailure(answer) ? answer : undefined;
       return answer;

@@ -11,6 +11,7 @@ import {
 import type { MetadataImage } from '@tidemark/controller';
 import { checkExpiration } from '@tidemark/record';
 import {
+  checkOwner,
   decodePayload,
   type Destination,
   type ScheduleShard,
@@ -122,11 +123,12 @@ const answers: {
     request: CallRequest<T>,
   ) => Promise<CallAnswer<T> | Failure>;
 } = {
-  accept: (served, { destination, sentAtMs, records: requested }) => {
+  accept: (served, { destination, sentAtMs, records: requested, owners }) => {
     // Only the clock of the coordinator decides how long a delay is.
     const differenceMs = served.wallMs() - sentAtMs;
-    const records = requested.map(({ isDelay, dueMs, ...record }) => ({
+    const records = requested.map(({ isDelay, dueMs, ...record }, at) => ({
       ...record,
+      owner: owners?.[at],
       dueMs: isDelay ? Math.max(0, dueMs + differenceMs) : dueMs,
     }));
     const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
@@ -134,7 +136,7 @@ const answers: {
   },
   list: (served, { destination, fromOffset, maxCount }) => {
     const records = served.shard?.list(destination, fromOffset, Math.min(maxCount, MAX_LISTED)) ?? [];
-    return Promise.resolve({ records: records.map(withOffset) });
+    return Promise.resolve({ records: records.map(withOffset), owners: records.map(({ owner }) => owner) });
   },
   read: async (served, { destination, offset }) => {
     const waiting = served.shard?.find(destination, offset);
@@ -145,14 +147,20 @@ const answers: {
   cancel: (served, request) => ask<'cancel'>(served, { type: 'cancel', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
+    // The shard checks this, too. Here it keeps other users from having the record read.
+    const denied =
+      waiting && checkOwner(request.requester, waiting.owner, `scheduled record ${request.offset}`);
+    if (denied !== undefined) return denied;
     const payload = waiting === undefined ? new Uint8Array(0) : await served.payloadOf(waiting);
     if (isFailure(payload)) return payload;
     const expired = waiting && checkExpiration(decodePayload(payload).headers, request.dueMs);
     if (expired !== undefined) return expired;
     return ask<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
   },
-  listRecurring: (served, { destination }) =>
-    Promise.resolve({ records: served.shard?.listRecurring(destination) ?? [] }),
+  listRecurring: (served, { destination }) => {
+    const records = served.shard?.listRecurring(destination) ?? [];
+    return Promise.resolve({ records, owners: records.map(({ owner }) => owner?.principal) });
+  },
   repeat: async (served, request) => {
     const { destination, name, payload } = request;
     const known = served.shard?.listRecurring(destination).find((each) => each.name === name);

@@ -6,8 +6,11 @@ import {
   integer,
   listOf,
   MalformedRecord,
+  optional,
+  ownerCodec,
   struct,
   text,
+  trailing,
   uuid,
   type FieldCodec,
   type LeaderEpoch,
@@ -17,10 +20,10 @@ import {
   type TopicId,
   type TypeOf,
 } from '@tidemark/core';
-import type { Destination, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
+import type { Destination, Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
 /** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
-export interface SentRecord extends ScheduledRecord {
+export interface SentRecord extends Omit<ScheduledRecord, 'owner'> {
   readonly isDelay: boolean;
 }
 
@@ -42,6 +45,9 @@ const laterCount: FieldCodec<number> = {
 /** A waiting record without its content. */
 const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
 const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
+const requester = trailing(struct<Requester>({ caller: ownerCodec, mayDelete: flag }));
+/** The principal for each of the `records` of the message. */
+const owners = trailing(listOf(optional(text)));
 
 /** What each request and its answer contain. */
 const codecs = {
@@ -53,32 +59,44 @@ const codecs = {
       records: listOf(
         struct<SentRecord>({ offset, source, isDelay: flag, dueMs: timestamp, payload: byteString }),
       ),
+      owners,
     }),
     answer: struct({ accepted: source, waitingCount: laterCount }),
   },
   list: {
     request: struct({ destination, fromOffset: offset, maxCount: count }),
-    answer: struct({ records: listOf(waiting) }),
+    answer: struct({ records: listOf(waiting), owners }),
   },
   /** The content of a waiting record. */
   read: {
     request: struct({ destination, offset }),
     answer: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
   },
-  cancel: { request: struct({ destination, offset }), answer: struct({ result: text }) },
+  cancel: { request: struct({ destination, offset, requester }), answer: struct({ result: text }) },
   reschedule: {
-    request: struct({ destination, offset, dueMs: timestamp }),
+    request: struct({ destination, offset, dueMs: timestamp, requester }),
     answer: struct({ result: text }),
   },
   listRecurring: {
     request: struct({ destination }),
-    answer: struct({ records: listOf(recurring) }),
+    answer: struct({ records: listOf(recurring), owners }),
   },
   repeat: {
-    request: struct({ destination, name: text, expression: text, timeZone: text, payload: byteString }),
+    request: struct({
+      destination,
+      name: text,
+      expression: text,
+      timeZone: text,
+      payload: byteString,
+      requester,
+      owner: trailing(ownerCodec),
+    }),
     answer: struct({ dueMs: timestamp }),
   },
-  cancelRecurring: { request: struct({ destination, name: text }), answer: struct({ result: text }) },
+  cancelRecurring: {
+    request: struct({ destination, name: text, requester }),
+    answer: struct({ result: text }),
+  },
 } as const;
 
 type Codecs = typeof codecs;

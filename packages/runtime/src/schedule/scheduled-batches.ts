@@ -15,12 +15,13 @@ export interface ProducedBatches {
   readonly scheduledCount?: number | undefined;
 }
 
-/** `bytes` contains the validated `batches`. Returns INVALID_RECORD if a schedule is invalid. */
+/** `bytes` contains the validated `batches`. `owner` is the principal of the producer. Returns INVALID_RECORD if a schedule is invalid. */
 export function withoutScheduled(
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],
   nowMs: TimestampMs,
   codecs: Codecs,
+  owner: string | undefined,
 ): ProducedBatches | Failure {
   const [first] = batches;
   if (batches.some(({ producerId }) => producerId !== first!.producerId)) {
@@ -30,7 +31,7 @@ export function withoutScheduled(
     bytes: bytes.subarray(at, at + sizeBytes),
     mayHide: hasMarkedHeader,
   }));
-  const hidden = hideScheduled(requested, nowMs, codecs);
+  const hidden = hideScheduled(requested, nowMs, codecs, owner);
   if (!hidden.ok) return hidden;
   const joined = new Uint8Array(hidden.batches.reduce((sum, { length }) => sum + length, 0));
   const appended: ValidatedBatch[] = [];

@@ -150,6 +150,7 @@ export function startProduce(
         timeoutMs: request.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : request.timeoutMs,
         partitions,
         transactionalId: transactionalId === '' ? undefined : transactionalId,
+        principal: permission.principal,
         supportsJoin: !partitionsAdded,
         headerRule: permission.headerRule,
         trace,

@@ -10,6 +10,7 @@ import { topicPermission, type TopicPermission } from '../../access/topic-permis
 import type { BrokerContext } from '../../node.ts';
 
 export interface ProducePermission {
+  readonly principal: string;
   readonly topic: TopicPermission;
   readonly headerRule: HeaderRule | undefined;
   /** Returns undefined if the request has no transactional ID (''). */
@@ -19,6 +20,7 @@ export interface ProducePermission {
 export function producePermission(context: BrokerContext, caller: Caller): ProducePermission {
   const { authorizer, metrics } = context;
   return {
+    principal: caller.principal,
     topic: topicPermission(context, caller, 'write'),
     headerRule: replyPermission(context, caller),
     transactionalId: (id) => {

@@ -21,8 +21,9 @@ export const listRecurringRecords = defineRequest({
       async (_wire, destination) => {
         const listed = await askSchedules(context, 'listRecurring', { destination }, { records: [] });
         if (isFailure(listed)) return listed;
-        const records = listed.records.map(({ name, expression, timeZone, dueMs }) => ({
+        const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
           ...{ name, cron: expression, timeZone, nextAtMs: dueMs },
+          owner: listed.owners?.[at] ?? '',
         }));
         return { records };
       },

@@ -35,8 +35,8 @@ export const listScheduledRecords = defineRequest({
         const listed = await askSchedules(context, 'list', request, { records: [] });
         if (isFailure(listed)) return listed;
         const records: object[] = [];
-        for (const { offset, dueMs, sizeBytes } of listed.records) {
-          const record = { offset, deliverAtMs: dueMs, sizeBytes };
+        for (const [at, { offset, dueMs, sizeBytes }] of listed.records.entries()) {
+          const record = { offset, deliverAtMs: dueMs, sizeBytes, owner: listed.owners?.[at] ?? '' };
           const isShown =
             includeContent && (contentBytes === 0 || contentBytes + sizeBytes <= MAX_CONTENT_BYTES);
           if (!isShown) {

@@ -9,7 +9,7 @@ import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { payloadOf } from './schedule-content.ts';
-import { answerEach } from './schedule-requests.ts';
+import { answerEach, requesterOf } from './schedule-requests.ts';
 
 const MAX_NAME_LENGTH = 249;
 const TIMEOUT_MS = 10_000;
@@ -22,11 +22,12 @@ export const putRecurringRecords = defineRequest({
     { records }: PutRecurringRecordsRequestOutput,
     call: Call,
   ): Promise<PutRecurringRecordsResponse> {
+    const { caller } = call;
     const results = await answerEach(
       context,
       records,
       () => 0,
-      async (wire, destination) => {
+      async (wire, destination, topic) => {
         const { name, cron: expression, timeZone, content } = wire;
         if (name.length === 0 || name.length > MAX_NAME_LENGTH) {
           const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_NAME_LENGTH}`;
@@ -44,7 +45,17 @@ export const putRecurringRecords = defineRequest({
         const payload = payloadOf(content ?? {});
         const tooLarge = checkScheduledSize(payload);
         if (tooLarge !== undefined) return tooLarge;
-        const request = { destination, name, expression, timeZone: timeZone || 'UTC', payload };
+        const requester = requesterOf(context, caller, topic);
+        const owner = context.metadata.image.allows('scheduleOwners') ? caller : undefined;
+        const request = {
+          destination,
+          name,
+          expression,
+          timeZone: timeZone || 'UTC',
+          payload,
+          requester,
+          owner,
+        };
         const added = await context.schedules.askWithin('repeat', request, TIMEOUT_MS);
         return isFailure(added) ? added : { nextAtMs: added.dueMs };
       },

@@ -5,27 +5,29 @@ import type { RescheduleRecordsRequestOutput, RescheduleRecordsResponse } from '
 import { MAX_DELAY_MS } from '@tidemark/record';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type Call } from '../../request.ts';
 import { checkOffset } from '../partitions.ts';
-import { answerEach, changeScheduled } from './schedule-requests.ts';
+import { answerEach, changeScheduled, requesterOf } from './schedule-requests.ts';
 
 export const rescheduleRecords = defineRequest({
   name: 'RescheduleRecords',
-  allow: onTopics('records', 'write'),
+  allow: onTopics('records', 'write', { orOperation: 'delete' }),
   async handle(
     context: BrokerContext,
     { records }: RescheduleRecordsRequestOutput,
+    { caller }: Call,
   ): Promise<RescheduleRecordsResponse> {
     const results = await answerEach(
       context,
       records,
       ({ offset }) => offset + 1,
-      async (wire, destination) => {
+      async (wire, destination, topic) => {
         const offset = checkOffset(wire.offset, 'offset');
         const dueMs = checkTime(wire.deliverAtMs, context.clock.wallMs());
         if (isFailure(offset)) return offset;
         if (isFailure(dueMs)) return dueMs;
-        return changeScheduled(context, 'reschedule', { destination, offset, dueMs });
+        const requester = requesterOf(context, caller, topic);
+        return changeScheduled(context, 'reschedule', { destination, offset, dueMs, requester });
       },
       { result: 'NOT_FOUND' },
     );

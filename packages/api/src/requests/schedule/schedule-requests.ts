@@ -1,7 +1,14 @@
 // What the requests about scheduled records have in common. The leader of the partition answers them, because it knows which records are on their
 // way to `__schedules`.
 
-import { failure, isFailure, isInternalTopic, type Failure, type Offset } from '@tidemark/core';
+import {
+  failure,
+  isFailure,
+  isInternalTopic,
+  type Failure,
+  type Offset,
+  type TopicName,
+} from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
 import {
   deliveryOutcome,
@@ -10,6 +17,8 @@ import {
   type Partition,
   type ScheduleCall,
 } from '@tidemark/runtime';
+import type { Requester } from '@tidemark/schedule';
+import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node.ts';
 import { checkAddress, type WirePartition } from '../partitions.ts';
 
@@ -36,7 +45,7 @@ export async function answerEach<Wire extends WirePartition, Fields extends obje
   { metadata, replicas, scheduleForwarder }: BrokerContext,
   wires: readonly Wire[],
   endOf: (wire: Wire, partition: Partition) => number,
-  answer: (wire: Wire, destination: Destination) => Promise<Fields | Failure>,
+  answer: (wire: Wire, destination: Destination, topic: TopicName) => Promise<Fields | Failure>,
   deleted?: Fields,
 ): Promise<(Answered & Partial<Fields>)[]> {
   if (wires.length > MAX_ITEMS) {
@@ -61,7 +70,7 @@ export async function answerEach<Wire extends WirePartition, Fields extends obje
     const endOffset = endOf(wire, partition) as Offset;
     const late = await scheduleForwarder.accepted(partition, endOffset, ACCEPTED_MS);
     if (late !== undefined) return late;
-    return answer(wire, { topicId: partition.topicId, partition: partition.index });
+    return answer(wire, { topicId: partition.topicId, partition: partition.index }, partition.topic);
   };
   return Promise.all(
     wires.map(async (wire) => {
@@ -74,6 +83,12 @@ export async function answerEach<Wire extends WirePartition, Fields extends obje
     }),
   );
 }
+
+/** The coordinator decides whether the caller may change a record, because only it knows the owner. */
+export const requesterOf = ({ authorizer }: BrokerContext, caller: Caller, topic: TopicName): Requester => ({
+  caller,
+  mayDelete: authorizer.allows(caller, 'delete', 'topic', topic),
+});
 
 /** Changes a waiting record. */
 export async function changeScheduled(

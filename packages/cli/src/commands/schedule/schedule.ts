@@ -17,6 +17,7 @@ interface Row {
   readonly cron?: string;
   readonly timeZone?: string;
   readonly sizeBytes?: number;
+  readonly owner: string | undefined;
 }
 
 /** Selects a waiting record by its offset, or a recurring one by its name. */
@@ -43,6 +44,7 @@ const columns: readonly Column<Row>[] = [
     cell: ({ sizeBytes }) => (sizeBytes === undefined ? '-' : formatBytes(sizeBytes)),
     align: 'right',
   },
+  { header: 'owner', cell: ({ owner }) => owner ?? '-', optional: true },
 ];
 
 export async function listSchedules(
@@ -75,10 +77,12 @@ const waitingRow = (record: ScheduledRecord): Row => ({
   topicId: record.topicId,
   nextAtMs: record.deliverAtMs,
   sizeBytes: record.sizeBytes,
+  owner: record.owner,
 });
 
-const recurringRow = ({ name, cron, timeZone, nextAtMs, ...partition }: RecurringRecord): Row => ({
+const recurringRow = ({ name, cron, timeZone, nextAtMs, owner, ...partition }: RecurringRecord): Row => ({
   ...{ record: `${nameOf(partition)}:${name}`, nextAtMs, cron, timeZone },
+  owner,
 });
 
 export async function showScheduled(

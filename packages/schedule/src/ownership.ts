@@ -1,0 +1,32 @@
+// Who may cancel, move or replace a record: its owner, or a user who may delete the records of its topic.
+
+import { failure, type Failure, type Owner } from '@tidemark/core';
+
+/** The client that requests a change. */
+export interface Requester {
+  readonly caller: Owner;
+  /** Whether it may delete the records of the topic. */
+  readonly mayDelete: boolean;
+}
+
+/**
+ * Returns TOPIC_AUTHORIZATION_FAILED if `requester` may not change the record that `what` names. `owner` is a principal, or undefined if the
+ * record was stored without one. Only brokers of the first version send no requester, and these let every writer change every record.
+ */
+export function checkOwner(
+  requester: Requester | undefined,
+  owner: string | undefined,
+  what: string,
+): Failure | undefined {
+  if (requester === undefined || requester.mayDelete || requester.caller.principal === owner)
+    return undefined;
+  // Does not name the owner, because that requires permission to read the topic.
+  const reason = owner === undefined ? 'was stored without an owner' : 'belongs to another user';
+  return failure(
+    'TOPIC_AUTHORIZATION_FAILED',
+    `${what} ${reason}: to change it, ${requester.caller.principal} needs the permission to delete on the topic`,
+  );
+}
+
+export const isSameOwner = (one: Owner | undefined, other: Owner | undefined): boolean =>
+  one?.principal === other?.principal && one?.host === other?.host && one?.clientId === other?.clientId;
