@@ -32,6 +32,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   const context = {
     metadata: { readBarrier },
     authorizer: openToAll,
+    quotas: { of: () => ({ waitMs: () => 0, use: () => 0 }) },
     replicas: {
       findPartition: ({ topic, partition }: { readonly topic: string; readonly partition: number }) => ({
         ...{ topic, topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', index: partition, lastStableOffset: 1 },

@@ -27,7 +27,11 @@ class ScheduleNode extends ReplicaNode {
       },
       image: () => this.replicas.image,
       newProducerId: () => Promise.resolve(7 as ProducerId),
+      onPaused: () => undefined,
       producer: {
+        check: () => undefined,
+        validate: () => undefined,
+        charge: () => undefined,
         write: async ({ batch: read }) => {
           const bytes = await read();
           if (bytes instanceof Uint8Array) this.begun.push(bytes);
@@ -88,7 +92,7 @@ describe('a coordinator of scheduled records', () => {
   });
 
   it('writes nothing for an unchanged recurring record, also while it is being delivered', async () => {
-    const destination = await schedule(0, [], 0);
+    const destination = { topicId: await node.createTopic('t'), partition: 0 as PartitionIndex };
     const put = (value: number) => {
       const payload = encodePayload({ key: null, value: Uint8Array.of(value), headers: [] });
       const request = { destination, name: 'tick', expression: '* * * * * ?', timeZone: 'UTC', payload };

@@ -44,6 +44,8 @@ export interface DestinationState {
   progress: Progress;
   /** What `progress` says is being delivered. These records are not in `waiting`. A recurring record has offset -1. */
   delivering: readonly WaitingRecord[];
+  /** Whether the shard waits for the request `admit`. No delivery begins until then, so that the records stay in order. */
+  isAdmitting: boolean;
 }
 
 export function newDestination(destination: Destination): DestinationState {
@@ -54,6 +56,7 @@ export function newDestination(destination: Destination): DestinationState {
     cancelled: new Set(),
     progress: NO_PROGRESS,
     delivering: [],
+    isAdmitting: false,
   };
 }
 

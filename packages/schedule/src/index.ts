@@ -13,7 +13,7 @@ export {
 export type { WaitingRecord } from './waiting-records.ts';
 export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
 export { isUnixCron } from './unix-cron.ts';
-export type { RecurringRecord } from './recurring-records.ts';
+export type { Pause, RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,
   checkScheduledSize,

@@ -29,4 +29,7 @@ export function checkOwner(
 }
 
 export const isSameOwner = (one: Owner | undefined, other: Owner | undefined): boolean =>
-  one?.principal === other?.principal && one?.host === other?.host && one?.clientId === other?.clientId;
+  one?.principal === other?.principal &&
+  one?.host === other?.host &&
+  one?.clientId === other?.clientId &&
+  one?.hadPassword === other?.hadPassword;

@@ -1,6 +1,7 @@
 // The recurring records of one partition, by name. There are few of them, so that the next one is searched after each change.
 
-import type { Owner, TimestampMs } from '@tidemark/core';
+import type { Failure, Owner, TimestampMs } from '@tidemark/core';
+import { isSameOwner } from './ownership.ts';
 
 export interface RecurringRecord {
   readonly name: string;
@@ -18,9 +19,20 @@ export interface RecurringRecord {
   readonly owner: Owner | undefined;
 }
 
+/** Why a due record is not delivered now. Pauses are not stored: the next coordinator finds the same reason. */
+export interface Pause {
+  readonly reason: Failure;
+  /** `owner`: the reason applies to all records of the same owner. */
+  readonly scope: 'record' | 'owner';
+  /** Time until the next attempt, in ms. Infinity: until the record is replaced. */
+  readonly retryMs: number;
+}
+
 export class RecurringRecords {
   readonly #byName = new Map<string, RecurringRecord>();
+  readonly #paused = new Map<string, { readonly reason: Failure; readonly untilMs: TimestampMs }>();
   #next: RecurringRecord | undefined;
+  #nextDueMs = Infinity;
 
   get size(): number {
     return this.#byName.size;
@@ -31,6 +43,26 @@ export class RecurringRecords {
     return this.#next;
   }
 
+  /** When `next` is due or its pause ends, whichever is later. Infinity if there is no such record. */
+  get nextDueMs(): number {
+    return this.#nextDueMs;
+  }
+
+  /** Why the last attempt to deliver the record did not begin. */
+  pauseReason(name: string): Failure | undefined {
+    return this.#paused.get(name)?.reason;
+  }
+
+  /** Other records go first until `retryMs` after `fromMs`. */
+  pause(record: RecurringRecord, { reason, scope, retryMs }: Pause, fromMs: TimestampMs): void {
+    const paused = { reason, untilMs: fromMs + retryMs };
+    for (const each of scope === 'owner' ? this.#byName.values() : [record]) {
+      const isAffected = isSameOwner(each.owner, record.owner) && this.#dueMsOf(each) < paused.untilMs;
+      if (isAffected || each === record) this.#paused.set(each.name, paused);
+    }
+    this.#findNext();
+  }
+
   get(name: string): RecurringRecord | undefined {
     return this.#byName.get(name);
   }
@@ -39,13 +71,28 @@ export class RecurringRecords {
     return [...this.#byName.values()];
   }
 
-  /** `undefined` removes the record. */
+  /** `undefined` removes the record. Ends its pause. */
   set(name: string, record: RecurringRecord | undefined): void {
     if (record === undefined) this.#byName.delete(name);
     else this.#byName.set(name, record);
+    this.#paused.delete(name);
+    this.#findNext();
+  }
+
+  /** Of records that were paused together, the one that has waited longest goes first. */
+  #findNext(): void {
     this.#next = undefined;
+    this.#nextDueMs = Infinity;
     for (const each of this.#byName.values()) {
-      if (this.#next === undefined || each.dueMs < this.#next.dueMs) this.#next = each;
+      const dueMs = this.#dueMsOf(each);
+      const isOlder = dueMs === this.#nextDueMs && each.dueMs < (this.#next?.dueMs ?? -Infinity);
+      if (dueMs >= this.#nextDueMs && !isOlder) continue;
+      this.#next = each;
+      this.#nextDueMs = dueMs;
     }
+  }
+
+  #dueMsOf({ name, dueMs }: RecurringRecord): number {
+    return Math.max(dueMs, this.#paused.get(name)?.untilMs ?? 0);
   }
 }

@@ -48,7 +48,7 @@ const MAX_FORGOTTEN = 1_000;
 
 export function decide(
   state: ScheduleState,
-  request: ScheduleRequest,
+  request: Exclude<ScheduleRequest, { readonly type: 'admit' }>,
   timestampMs: number,
   settings: ScheduleSettings,
 ): ScheduleDecision {
@@ -65,29 +65,28 @@ export function decide(
   return { ...decision, records: [progressOf(destination)] };
 }
 
-/** The record that begins to deliver what is due, if anything. */
+/** The record that begins to deliver the waiting records that are due, if any. It ends at the time of the next recurring record. */
 export function beginDelivery(
   state: DestinationState,
   timestampMs: number,
   { aheadMs, maxDeliveryRecords, maxDeliveryBytes }: ScheduleSettings,
 ): ScheduleRecord {
   const { waiting, recurring } = state;
-  const endMs = timestampMs + aheadMs;
-  const recurringDueMs = recurring.next?.dueMs ?? Infinity;
-  // A recurring record is delivered alone, after the records that are due before it or at the same time.
-  if (recurringDueMs <= endMs && recurringDueMs < waiting.nextDueMs) {
-    const nextSequence = sequenceAfter(state.progress.nextSequence, 1);
-    return progressOf(state, { nextSequence, delivering: [], recurring: recurring.next!.name });
-  }
-  const upToMs = Math.min(endMs, recurringDueMs);
+  const upToMs = Math.min(timestampMs + aheadMs, recurring.nextDueMs);
   const due = waiting.due(upToMs, maxDeliveryRecords, maxDeliveryBytes);
   const nextSequence = sequenceAfter(state.progress.nextSequence, due.length);
   return progressOf(state, { nextSequence, delivering: due.map(({ offset }) => offset as Offset) });
 }
 
+/** The record that begins to deliver a recurring record, which is always delivered alone. */
+export function beginOccurrence(state: DestinationState, name: string): ScheduleRecord {
+  const nextSequence = sequenceAfter(state.progress.nextSequence, 1);
+  return progressOf(state, { nextSequence, delivering: [], recurring: name });
+}
+
 function decideFor(
   state: DestinationState,
-  request: Exclude<ScheduleRequest, { readonly type: 'useProducer' }>,
+  request: Exclude<ScheduleRequest, { readonly type: 'useProducer' | 'admit' }>,
   timestampMs: number,
   settings: ScheduleSettings,
 ): ScheduleDecision {

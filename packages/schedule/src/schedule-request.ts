@@ -11,6 +11,7 @@ import type {
 } from '@tidemark/core';
 import type { Destination, SourcePosition } from './destination.ts';
 import type { Requester } from './ownership.ts';
+import type { Pause, RecurringRecord } from './recurring-records.ts';
 
 export interface ScheduledRecord {
   /** As in the receipt of the producer. */
@@ -64,6 +65,12 @@ interface Requests {
     readonly owner?: Owner | undefined;
   };
   readonly cancelRecurring: Change & { readonly destination: Destination; readonly name: string };
+  /** The decision on `onRecurringDue`: begins the delivery of the record, unless there is a `pause` or the record has changed. */
+  readonly admit: {
+    readonly destination: Destination;
+    readonly record: RecurringRecord;
+    readonly pause: Pause | undefined;
+  };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
   readonly forget: { readonly destination: Destination };
   /** The records of this delivery are committed in the log of the topic. */
@@ -86,6 +93,7 @@ interface Responses {
   readonly repeat: { readonly ok: true; readonly dueMs: TimestampMs };
   readonly cancelRecurring: { readonly ok: true; readonly result: 'CANCELLED' | 'NOT_FOUND' };
   readonly forget: { readonly ok: true; readonly isDone: boolean };
+  readonly admit: { readonly ok: true };
   readonly delivered: { readonly ok: true };
   readonly restartSequence: { readonly ok: true };
 }

@@ -2,13 +2,26 @@
 //
 // Contract: that of `Shard`, and `ScheduleEvents`. Due times are compared with the wall clock, because they are set by clients.
 
-import { invariant, NO_OUTPUT, partitionName, type Offset, type ProducerId } from '@tidemark/core';
+import {
+  invariant,
+  NO_OUTPUT,
+  partitionName,
+  type Failure,
+  type Offset,
+  type ProducerId,
+} from '@tidemark/core';
 import type { Shard, ShardOutput, ShardTime } from '@tidemark/core';
 import { deliveringCount, sequenceAfter, type Destination, type DestinationState } from './destination.ts';
-import { beginDelivery, decide, type ScheduleSettings } from './schedule-decision.ts';
+import {
+  beginDelivery,
+  beginOccurrence,
+  decide,
+  type ScheduleDecision,
+  type ScheduleSettings,
+} from './schedule-decision.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import { decodeScheduleRecord, encodeScheduleRecord, type ScheduleRecord } from './schedule-record.ts';
-import type { DeliveryId, ScheduleReply, ScheduleRequest } from './schedule-request.ts';
+import type { DeliveryId, ScheduleReply, ScheduleRequest, ScheduleRequestOf } from './schedule-request.ts';
 import { ScheduleState } from './schedule-state.ts';
 import type { WaitingRecord } from './waiting-records.ts';
 
@@ -30,6 +43,11 @@ export interface Delivery extends DeliveryId {
 export interface ScheduleEvents {
   /** A delivery is committed, and must be carried out outside this call. Called again by the next coordinator if it has not ended. */
   readonly onDeliver: (delivery: Delivery) => void;
+  /**
+   * A recurring record is next. The caller must decide promptly, outside this call, whether it may be written, and send `admit` once. A delivery
+   * that has begun cannot be given up, because an earlier attempt may still arrive and use its sequence.
+   */
+  readonly onRecurringDue: (destination: Destination, record: RecurringRecord) => void;
 }
 
 /** The wall clock may be set forward while records wait for it. */
@@ -98,7 +116,10 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
   }
 
   handle(request: ScheduleRequest, time: ShardTime): ScheduleOutput {
-    const { records, response } = decide(this.#state, request, time.timestampMs, this.#settings);
+    const { records, response } =
+      request.type === 'admit'
+        ? this.#admit(request, time)
+        : decide(this.#state, request, time.timestampMs, this.#settings);
     const { type, requestId } = request;
     // `decide` returns the response type of the request.
     const reply = { type, requestId, response } as ScheduleReply;
@@ -111,7 +132,10 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
     while (records.length < MAX_DELIVERIES) {
       const due = this.#state.takeDue(time.timestampMs + this.#settings.aheadMs);
       if (due === undefined) break;
-      records.push(beginDelivery(due, time.timestampMs, this.#settings));
+      // A recurring record comes after the records that are due before it or at the same time.
+      due.isAdmitting = due.recurring.nextDueMs < due.waiting.nextDueMs;
+      if (due.isAdmitting) this.#events.onRecurringDue(due.destination, due.recurring.next!);
+      else records.push(beginDelivery(due, time.timestampMs, this.#settings));
     }
     return { ...this.#output(time), records };
   }
@@ -165,6 +189,27 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
 
   listRecurring(destination: Destination): readonly RecurringRecord[] {
     return this.#state.of(destination).recurring.list();
+  }
+
+  /** The reason with which `admit` has paused a recurring record. Undefined again after its next delivery. */
+  pauseReason(destination: Destination, name: string): Failure | undefined {
+    return this.#state.of(destination).recurring.pauseReason(name);
+  }
+
+  #admit(
+    { destination, record, pause }: ScheduleRequestOf<'admit'>,
+    time: ShardTime,
+  ): ScheduleDecision<'admit'> {
+    const state = this.#state.of(destination);
+    state.isAdmitting = false;
+    // A reverted write can have brought back a delivery.
+    const isCurrent = state.recurring.get(record.name) === record && state.delivering.length === 0;
+    if (isCurrent && pause === undefined) {
+      return { records: [beginOccurrence(state, record.name)], response: { ok: true } };
+    }
+    if (isCurrent) state.recurring.pause(record, pause!, time.timestampMs + this.#settings.aheadMs);
+    this.#state.expect(state);
+    return { records: [], response: { ok: true } };
   }
 
   #deliver({ destination, progress, delivering: records }: DestinationState): void {

@@ -56,9 +56,9 @@ export class ScheduleState {
     return name === undefined ? undefined : this.#destinations.get(name);
   }
 
-  expect({ destination, waiting, recurring, delivering }: DestinationState): void {
-    const nextDueMs = Math.min(waiting.nextDueMs, recurring.next?.dueMs ?? Infinity);
-    this.#deadlines.set(nameOf(destination), delivering.length > 0 ? Infinity : nextDueMs);
+  expect({ destination, waiting, recurring, delivering, isAdmitting }: DestinationState): void {
+    const nextDueMs = Math.min(waiting.nextDueMs, recurring.nextDueMs);
+    this.#deadlines.set(nameOf(destination), delivering.length > 0 || isAdmitting ? Infinity : nextDueMs);
   }
 
   replay(record: ScheduleRecord, offset: number): void {

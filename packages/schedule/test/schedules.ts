@@ -22,6 +22,8 @@ import {
   ScheduleShard,
   type Delivery,
   type Destination,
+  type Pause,
+  type RecurringRecord,
   type ScheduledRecord,
   type ScheduleOutput,
   type ScheduleRecord,
@@ -92,6 +94,9 @@ export class Schedules {
   commitsAtOnce = true;
   /** Whether the log refuses writes. */
   isFull = false;
+  /** Decides on due recurring records. */
+  pauseOf: (record: RecurringRecord) => Pause | undefined = () => undefined;
+  readonly #due: (readonly [Destination, RecurringRecord])[] = [];
   #endOffset: number;
   #held: ScheduleOutput[] = [];
   #nextRequestId = 1;
@@ -102,7 +107,10 @@ export class Schedules {
     this.topic = before?.topic ?? new TopicLog();
     this.nowMs = before?.nowMs ?? 0;
     this.#endOffset = (this.stored.at(-1)?.offset ?? -1) + 1;
-    this.shard = new ScheduleShard(settings, { onDeliver: (delivery) => this.deliveries.push(delivery) });
+    this.shard = new ScheduleShard(settings, {
+      onDeliver: (delivery) => this.deliveries.push(delivery),
+      onRecurringDue: (destination, due) => this.#due.push([destination, due]),
+    });
     for (const each of this.stored) this.shard.replay(decoded(each), each.offset);
     this.shard.committed(this.#endOffset, this.#time);
     this.#take(this.shard.activate(this.#time));
@@ -163,6 +171,9 @@ export class Schedules {
     while (this.nextDeadlineMs <= endMs) {
       this.nowMs = Math.max(this.nowMs, this.nextDeadlineMs);
       this.#take(this.shard.tick(this.#time));
+      for (const [destination, due] of this.#due.splice(0)) {
+        this.ask({ type: 'admit', destination, record: due, pause: this.pauseOf(due) });
+      }
       if (this.commitsAtOnce) this.deliver();
     }
     this.nowMs = endMs;

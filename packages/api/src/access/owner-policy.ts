@@ -1,18 +1,40 @@
 // Applies the ACLs and quotas of a client to what brokers write for it later. Its Produce requests use the same ones.
 
-import { failure } from '@tidemark/core';
+import { scramCredential, type Format } from '@tidemark/controller';
+import { failure, scramMechanisms, type Owner } from '@tidemark/core';
 import type { OwnerPolicy } from '@tidemark/runtime';
 import type { NodeContext } from '../node.ts';
+import type { Caller } from './caller.ts';
 import { refusalText } from './refusal-text.ts';
+
+function hasPassword({ image }: NodeContext['metadata'], principal: string): boolean {
+  const user = principal.replace(/^User:/, '');
+  return scramMechanisms.some((mechanism) => scramCredential(image.access, user, mechanism) !== undefined);
+}
+
+/** The caller as the owner of something that is stored in `format`. Undefined if the cluster does not allow that format yet. */
+export function ownerOf(
+  { metadata }: Pick<NodeContext, 'metadata'>,
+  { principal, host, clientId }: Caller,
+  format: Format,
+): Owner | undefined {
+  if (!metadata.image.allows(format)) return undefined;
+  return { principal, host, clientId, hadPassword: hasPassword(metadata, principal) };
+}
 
 export const ownerPolicy = ({
   authorizer,
+  metadata,
   quotas,
-}: Pick<NodeContext, 'authorizer' | 'quotas'>): OwnerPolicy => ({
-  authorize: (owner, operation, topic) =>
-    authorizer.allows(owner, operation, 'topic', topic)
+}: Pick<NodeContext, 'authorizer' | 'metadata' | 'quotas'>): OwnerPolicy => ({
+  authorize: (owner, operation, topic) => {
+    if (owner.hadPassword === true && !hasPassword(metadata, owner.principal)) {
+      return failure('TOPIC_AUTHORIZATION_FAILED', `${owner.principal} was deleted`);
+    }
+    return authorizer.allows(owner, operation, 'topic', topic)
       ? undefined
-      : failure('TOPIC_AUTHORIZATION_FAILED', refusalText(owner, operation, 'topic', topic)),
+      : failure('TOPIC_AUTHORIZATION_FAILED', refusalText(owner, operation, 'topic', topic));
+  },
   throttleMs: (owner) => quotas.of(owner).waitMs('producer_byte_rate'),
   charge: (owner, bytes) => void quotas.of(owner).use('producer_byte_rate', bytes),
 });

@@ -19,6 +19,13 @@ export function addScheduleGauges(add: AddGauge, context: NodeContext): void {
     () => [{ labels: {}, value: scheduleCoordinator.overdueMs / 1_000 }],
   );
   add(
+    'tidemark_recurring_records_paused',
+    'Number of recurring records that are not delivered because of the permissions or quota of their owner, or the settings of their topic, in the partitions of `__schedules` that this broker leads.',
+    ['reason'],
+    () =>
+      Array.from(scheduleCoordinator.pausedRecurring, ([reason, value]) => ({ labels: { reason }, value })),
+  );
+  add(
     'tidemark_scheduled_partitions_unsent',
     'Number of partitions with scheduled records that `__schedules` has not accepted yet. It should return to 0 within seconds.',
     [],

@@ -75,6 +75,8 @@ export interface RecurringRecord extends TopicPartition {
   readonly nextAtMs: number;
   /** The principal that has put the record. Undefined if it was stored below `metadata.version` 2. */
   readonly owner: string | undefined;
+  /** Why the record is not delivered, as `ERROR_NAME: message`. Undefined unless it is paused. It continues when the reason is gone. */
+  readonly pauseReason: string | undefined;
 }
 
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
@@ -139,9 +141,10 @@ export class ScheduleCalls {
         channel.unary(scheduleService.ListRecurringRecords, { partitions }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.records.map(({ name, cron, timeZone, nextAtMs, owner }) => ({
+    return answer!.records.map(({ name, cron, timeZone, nextAtMs, owner, pauseReason }) => ({
       ...{ topic, partition, name, cron, timeZone, nextAtMs },
       owner: owner || undefined,
+      pauseReason: pauseReason || undefined,
     }));
   }
 

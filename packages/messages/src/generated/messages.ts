@@ -3108,6 +3108,8 @@ export interface RecurringRecord {
   'cron'?: (string);
   'timeZone'?: (string);
   'nextAtMs'?: (number);
+  'owner'?: (string);
+  'pauseReason'?: (string);
 }
 
 export interface RecurringRecordOutput {
@@ -3115,6 +3117,8 @@ export interface RecurringRecordOutput {
   'cron': (string);
   'timeZone': (string);
   'nextAtMs': (number);
+  'owner': (string);
+  'pauseReason': (string);
 }
 
 export interface RecurringRecordId {
@@ -4197,6 +4201,7 @@ export interface WaitingRecord {
   'deliverAtMs'?: (number);
   'sizeBytes'?: (number);
   'content'?: (ScheduleContent | null);
+  'owner'?: (string);
 }
 
 export interface WaitingRecordOutput {
@@ -4204,6 +4209,7 @@ export interface WaitingRecordOutput {
   'deliverAtMs': (number);
   'sizeBytes': (number);
   'content': (ScheduleContentOutput | null);
+  'owner': (string);
 }
 
 export interface WatchMetadataRequest {

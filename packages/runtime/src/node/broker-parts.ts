@@ -289,6 +289,7 @@ export function scheduleParts(
     ...{ self, clock, codecs, producer, onError, onFatal },
     image: () => replicas.image,
     newProducerId: () => producerIds.next(),
+    onPaused: ({ error, message: reason }, message) => log.warn({ error, reason }, message),
   });
   scheduleCoordinator.follow({ followLeaderships: (listener) => replicas.followLeaderships(listener) });
   const topic = new InternalTopic(metadata, schedulesTopicSettings(config));

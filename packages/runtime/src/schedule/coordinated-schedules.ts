@@ -7,6 +7,7 @@ import {
   type ErrorName,
   type Failure,
   type Offset,
+  type Owner,
   type ProducerId,
   type TimestampMs,
   type TopicId,
@@ -17,6 +18,8 @@ import {
   deliveryBatch,
   ScheduleShard,
   type Delivery,
+  type Destination,
+  type RecurringRecord,
   type ScheduleRequest,
   type ScheduleSettings,
   type ScheduleTypes,
@@ -28,11 +31,13 @@ import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-opt
 import type { InternalProducer, WriteOutcome } from '../internal-producer.ts';
 import { readPartition } from '../partition-read.ts';
 import { retried } from '../pauses.ts';
+import type { RecurringAdmission } from './recurring-admission.ts';
 
 export interface CoordinatedSchedulesParts {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly producer: Pick<InternalProducer, 'write'>;
+  readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'validate' | 'write'>;
+  readonly admission: RecurringAdmission;
   /** Memory for deliveries of all partitions. */
   readonly budget: Pick<ByteBudget, 'giveBack' | 'take'>;
 }
@@ -52,6 +57,11 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
         // In a later microtask, because the shard must not be called now.
         void Promise.resolve(delivery)
           .then((each) => this.#deliver(each))
+          .catch(options.onFatal);
+      },
+      onRecurringDue: (destination, record) => {
+        void Promise.resolve()
+          .then(() => this.#admit(destination, record))
           .catch(options.onFatal);
       },
     });
@@ -75,6 +85,29 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     return isFailure(payloads) ? payloads : payloads[0]!;
   }
 
+  /** Why a recurring record is not delivered. Undefined if nothing is known to prevent it. */
+  pauseReason(destination: Destination, record: RecurringRecord): Failure | undefined {
+    return (
+      this.#parts.admission.denial(destination, record) ?? this.#shard.pauseReason(destination, record.name)
+    );
+  }
+
+  /**
+   * Charges the caller for a waiting record that it has the broker write again. Returns THROTTLING_QUOTA_EXCEEDED instead if its quota is used
+   * up.
+   */
+  chargeMove({ topicId }: Destination, { sizeBytes }: WaitingRecord, caller: Owner): Failure | undefined {
+    const { producer } = this.#parts;
+    if (producer.check({ topicId, owner: caller })?.type === 'throttled') {
+      return failure(
+        'THROTTLING_QUOTA_EXCEEDED',
+        `${caller.principal} has exceeded its producer_byte_rate: try again later`,
+      );
+    }
+    producer.charge(caller, sizeBytes);
+    return undefined;
+  }
+
   /** Removes everything that waits for topics that do not exist any more. */
   async forget(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const destination of this.shard?.destinations ?? []) {
@@ -96,6 +129,22 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     if (producerId !== undefined) await this.#tell({ type: 'useProducer', producerId });
   }
 
+  async #admit(destination: Destination, record: RecurringRecord): Promise<void> {
+    const { admission, budget } = this.#parts;
+    let takenBytes = 0;
+    const read = async (): Promise<Uint8Array | Failure> => {
+      if (!(await budget.take(record.sizeBytes))) return failure('NOT_COORDINATOR');
+      takenBytes = record.sizeBytes;
+      return this.payloadOf(record);
+    };
+    const previous = this.#shard.pauseReason(destination, record.name);
+    const pause = await admission
+      .decide(destination, record, read, previous)
+      .finally(() => budget.giveBack(takenBytes));
+    // Not repeated: if the write fails, the record is due again.
+    if (this.state === 'active') await this.submit({ type: 'admit', destination, record, pause }).answer;
+  }
+
   async #deliver(delivery: Delivery): Promise<void> {
     const { destination, producerEpoch, baseSequence, records } = delivery;
     const id = { destination, producerEpoch, baseSequence };
@@ -114,6 +163,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
         return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
       };
       // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
+      // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
       const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
       return outcomeOf(await producer.write(write).finally(() => budget.giveBack(takenBytes)));
     });

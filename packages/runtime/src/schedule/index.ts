@@ -4,3 +4,4 @@ export { ScheduleForwarder } from './schedule-forwarder.ts';
 export { Schedules } from './schedules.ts';
 export type { CallAnswer, CallRequest, ScheduleCall } from './schedule-messages.ts';
 export { schedulesTopicSettings } from './schedules-topic.ts';
+export { validateRecurring } from './recurring-admission.ts';

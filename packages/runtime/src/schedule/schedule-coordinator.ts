@@ -5,6 +5,7 @@ import {
   partitionName,
   SCHEDULES_TOPIC,
   type BrokerId,
+  type ErrorName,
   type Failure,
   type Offset,
 } from '@tidemark/core';
@@ -25,10 +26,14 @@ import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
 import type { LeadershipListener } from '../partition.ts';
 import { CoordinatedSchedules, type CoordinatedSchedulesParts } from './coordinated-schedules.ts';
+import { RecurringAdmission, type RecurringAdmissionOptions } from './recurring-admission.ts';
 import type { CallAnswer, CallRequest, ScheduleCall } from './schedule-messages.ts';
 
 export interface ScheduleCoordinatorOptions
-  extends CoordinatorOptions, Omit<CoordinatedSchedulesParts, 'budget'> {
+  extends
+    CoordinatorOptions,
+    Omit<CoordinatedSchedulesParts, 'admission' | 'budget'>,
+    Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
   readonly image: () => MetadataImage;
@@ -55,11 +60,13 @@ export class ScheduleCoordinator {
 
   constructor(options: ScheduleCoordinatorOptions) {
     this.#options = options;
+    const admission = new RecurringAdmission(options);
     this.#coordinator = new Coordinator({
       ...options,
       topic: SCHEDULES_TOPIC,
       keyName: 'the schedules of',
-      open: (partition) => new CoordinatedSchedules(partition, { ...options, budget: this.#budget }),
+      open: (partition) =>
+        new CoordinatedSchedules(partition, { ...options, admission, budget: this.#budget }),
     });
   }
 
@@ -99,6 +106,20 @@ export class ScheduleCoordinator {
   get overdueMs(): number {
     const nowMs = this.#options.clock.wallMs();
     return Math.max(0, ...this.#shards.map(({ nextDueMs }) => nowMs - nextDueMs));
+  }
+
+  /** Number of paused recurring records in the partitions of this broker, by reason. */
+  get pausedRecurring(): ReadonlyMap<ErrorName, number> {
+    const counts = new Map<ErrorName, number>();
+    for (const served of this.#coordinator.partitions) {
+      for (const destination of served.shard?.destinations ?? []) {
+        for (const record of served.shard!.listRecurring(destination)) {
+          const error = served.pauseReason(destination, record)?.error;
+          if (error !== undefined) counts.set(error, (counts.get(error) ?? 0) + 1);
+        }
+      }
+    }
+    return counts;
   }
 
   get #shards(): readonly ScheduleShard[] {
@@ -147,9 +168,13 @@ const answers: {
   cancel: (served, request) => ask<'cancel'>(served, { type: 'cancel', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
-    // The shard checks this, too. Here it keeps other users from having the record read.
+    const { destination, offset, requester } = request;
+    // The shard checks the owner, too. Here it keeps other users from having the record read.
     const denied =
-      waiting && checkOwner(request.requester, waiting.owner, `scheduled record ${request.offset}`);
+      waiting &&
+      requester &&
+      (checkOwner(requester, waiting.owner, `scheduled record ${offset}`) ??
+        served.chargeMove(destination, waiting, requester.caller));
     if (denied !== undefined) return denied;
     const payload = waiting === undefined ? new Uint8Array(0) : await served.payloadOf(waiting);
     if (isFailure(payload)) return payload;
@@ -159,7 +184,13 @@ const answers: {
   },
   listRecurring: (served, { destination }) => {
     const records = served.shard?.listRecurring(destination) ?? [];
-    return Promise.resolve({ records, owners: records.map(({ owner }) => owner?.principal) });
+    const owners = records.map(({ owner }) => owner?.principal);
+    const reasons = records.map((record) => served.pauseReason(destination, record));
+    return Promise.resolve({
+      records,
+      owners,
+      pauseReasons: reasons.map((each) => each && `${each.error}: ${each.message}`),
+    });
   },
   repeat: async (served, request) => {
     const { destination, name, payload } = request;

@@ -79,7 +79,7 @@ const codecs = {
   },
   listRecurring: {
     request: struct({ destination }),
-    answer: struct({ records: listOf(recurring), owners }),
+    answer: struct({ records: listOf(recurring), owners, pauseReasons: trailing(listOf(optional(text))) }),
   },
   repeat: {
     request: struct({

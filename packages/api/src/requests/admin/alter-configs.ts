@@ -13,7 +13,8 @@ import type { NodeContext } from '../../node.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onConfigs } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
-import { checkDeadLetterTopic, ownerOf } from './dead-letter-topic.ts';
+import { ownerOf } from '../../access/owner-policy.ts';
+import { checkDeadLetterTopic } from './dead-letter-topic.ts';
 
 const OPERATIONS = {
   CONFIG_OPERATION_UNSPECIFIED: 'set',
@@ -69,7 +70,7 @@ export const alterConfigs = defineRequest({
     const listChanges = accepted.flatMap((each) => each.listChanges);
     const replaced = accepted.flatMap(({ resource, replace }) => (replace ? [resource] : []));
     const owner = accepted.some(({ resource }) => resource.type === 'group')
-      ? ownerOf(context, call.caller)
+      ? ownerOf(context, call.caller, 'deadLetterOwners')
       : undefined;
     const command = {
       type: 'alterConfigs',

@@ -24,7 +24,7 @@ import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import { sumOf } from '../../quotas/mutations.ts';
 import { type Call, defineRequest } from '../../request.ts';
-import { ownerOf } from './dead-letter-topic.ts';
+import { ownerOf } from '../../access/owner-policy.ts';
 
 function newTopic(wire: NewTopicOutput): NewTopic {
   return {
@@ -88,7 +88,7 @@ async function create(
 ): Promise<CreateTopicsResponse> {
   if (topics.length === 0) return { results: [] };
   const created = await withinTime(context.clock, timeoutMs, async () => {
-    const creator = ownerOf(context, call.caller)?.principal;
+    const creator = ownerOf(context, call.caller, 'deadLetterOwners')?.principal;
     const command = { type: 'createTopics', topics: topics.map(newTopic), validateOnly, creator } as const;
     const response = await decided(context, call, command, timeoutMs);
     if (isFailure(response)) return response;

@@ -6,16 +6,10 @@ import {
   isInternalTopic,
   topicConfigOf,
   type Failure,
-  type Owner,
 } from '@tidemark/core';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node.ts';
-
-/** The client as commands name it, so that the controller can tell who owns dead-letter settings. Undefined below `metadata.version` 2. */
-export function ownerOf({ metadata }: NodeContext, { principal, host, clientId }: Caller): Owner | undefined {
-  return metadata.image.allows('deadLetterOwners') ? { principal, host, clientId } : undefined;
-}
 
 /** Checks the changes of a group's configs. */
 export function checkDeadLetterTopic(

@@ -6,7 +6,7 @@ import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/me
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import type { NodeContext } from '../../node.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import { ownerOf } from '../admin/dead-letter-topic.ts';
+import { ownerOf } from '../../access/owner-policy.ts';
 import { decided, whenHosted } from '../decided.ts';
 import { metadataAnswer } from './metadata-answers.ts';
 import { checkedByHandler } from '../../access/access-rule.ts';
@@ -58,7 +58,7 @@ async function createMissing(
     assignments: [],
     configs: new Map<string, string>(),
   }));
-  const creator = ownerOf(context, caller)?.principal;
+  const creator = ownerOf(context, caller, 'deadLetterOwners')?.principal;
   const created = await decided(
     context,
     call,

@@ -24,6 +24,7 @@ export const listRecurringRecords = defineRequest({
         const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
           ...{ name, cron: expression, timeZone, nextAtMs: dueMs },
           owner: listed.owners?.[at] ?? '',
+          pauseReason: listed.pauseReasons?.[at] ?? '',
         }));
         return { records };
       },

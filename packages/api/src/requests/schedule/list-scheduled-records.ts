@@ -5,7 +5,8 @@ import type { ListScheduledRecordsRequestOutput, ListScheduledRecordsResponse } 
 import { contentOf } from './schedule-content.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { readyQuota } from './schedule-quotas.ts';
 import { answerEach, askSchedules } from './schedule-requests.ts';
 
 const MAX_COUNT = 1_000;
@@ -18,8 +19,10 @@ export const listScheduledRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { partitions, maxCount: asked, includeContent }: ListScheduledRecordsRequestOutput,
+    call: Call,
   ): Promise<ListScheduledRecordsResponse> {
     const maxCount = asked <= 0 ? MAX_COUNT : Math.min(asked, MAX_COUNT);
+    const quota = includeContent ? await readyQuota(context, call, 'consumer_byte_rate') : undefined;
     // For all partitions of the request.
     let contentBytes = 0;
     const results = await answerEach(
@@ -44,6 +47,7 @@ export const listScheduledRecords = defineRequest({
             continue;
           }
           contentBytes += sizeBytes;
+          quota?.use('consumer_byte_rate', sizeBytes);
           const none = { isWaiting: false, dueMs, payload: new Uint8Array(0) };
           const found = await askSchedules(context, 'read', { destination, offset }, none);
           if (isFailure(found)) return found;

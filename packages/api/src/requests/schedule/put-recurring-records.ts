@@ -3,26 +3,36 @@
 import { failure, isFailure } from '@tidemark/core';
 import { levelTooLow } from '@tidemark/controller';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
-import { checkScheduledSize, isUnixCron } from '@tidemark/schedule';
+import { validateRecurring } from '@tidemark/runtime';
+import { checkScheduledSize, CronSchedule, isUnixCron } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
+import { ownerOf } from '../../access/owner-policy.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
-import { payloadOf } from './schedule-content.ts';
+import { contentBytes, payloadOf } from './schedule-content.ts';
+import { readyQuota } from './schedule-quotas.ts';
 import { answerEach, requesterOf } from './schedule-requests.ts';
 
 const MAX_NAME_LENGTH = 249;
 const TIMEOUT_MS = 10_000;
 
+const recordBytes = ({ records }: PutRecurringRecordsRequestOutput): number =>
+  records.reduce((sum, { content }) => sum + contentBytes(content ?? {}), 0);
+
 export const putRecurringRecords = defineRequest({
   name: 'PutRecurringRecords',
   allow: onTopics('records', 'write'),
+  recordBytes,
   async handle(
     context: BrokerContext,
     { records }: PutRecurringRecordsRequestOutput,
     call: Call,
   ): Promise<PutRecurringRecordsResponse> {
     const { caller } = call;
+    const bytes = recordBytes({ records });
+    const quota = await readyQuota(context, call, 'producer_byte_rate', bytes);
+    quota.use('producer_byte_rate', bytes);
     const results = await answerEach(
       context,
       records,
@@ -45,8 +55,16 @@ export const putRecurringRecords = defineRequest({
         const payload = payloadOf(content ?? {});
         const tooLarge = checkScheduledSize(payload);
         if (tooLarge !== undefined) return tooLarge;
+        const nowMs = context.clock.wallMs();
+        const first = CronSchedule.parse(expression, timeZone || 'UTC', nowMs);
+        if (!first.ok) return first;
+        const valid = validateRecurring(context.internalProducer, topic, payload, {
+          nowMs,
+          dueMs: first.dueMs,
+        });
+        if (isFailure(valid)) return valid;
         const requester = requesterOf(context, caller, topic);
-        const owner = context.metadata.image.allows('scheduleOwners') ? caller : undefined;
+        const owner = ownerOf(context, caller, 'scheduleOwners');
         const request = {
           destination,
           name,

@@ -14,6 +14,13 @@ export function contentOf(payload: Uint8Array): ScheduleContent {
   };
 }
 
+/** The size of key, value and headers. */
+export const contentBytes = ({ key, value, headers = [] }: ScheduleContent): number =>
+  headers.reduce(
+    (sum, header) => sum + (header.key?.length ?? 0) + (header.value?.length ?? 0),
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );
+
 export function payloadOf({ key, value, headers = [] }: ScheduleContent): Uint8Array {
   return encodePayload({
     key: key ?? null,

@@ -7,6 +7,7 @@ import { isoTime } from '../../format/output-format.ts';
 import { parseOffsetSpec } from '../../offset-spec.ts';
 import { formatBytes, formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
+import { CONTROLS } from '../../output/table.ts';
 import { nameOf, selectPartitions } from '../../partition-selection.ts';
 
 interface Row {
@@ -18,6 +19,7 @@ interface Row {
   readonly timeZone?: string;
   readonly sizeBytes?: number;
   readonly owner: string | undefined;
+  readonly pauseReason?: string | undefined;
 }
 
 /** Selects a waiting record by its offset, or a recurring one by its name. */
@@ -33,7 +35,12 @@ interface TopicIdOption {
 const columns: readonly Column<Row>[] = [
   { header: 'record', cell: ({ record }) => record },
   { header: 'next', cell: ({ nextAtMs }) => isoTime(nextAtMs) },
-  { header: 'in', cell: ({ nextAtMs }) => formatMs(Math.max(0, nextAtMs - Date.now())), align: 'right' },
+  {
+    header: 'in',
+    cell: ({ nextAtMs, pauseReason }) =>
+      pauseReason === undefined ? formatMs(Math.max(0, nextAtMs - Date.now())) : 'paused',
+    align: 'right',
+  },
   {
     header: 'repeats',
     cell: ({ cron, timeZone }) => (cron === undefined ? '-' : `${cron} (${timeZone})`),
@@ -68,6 +75,11 @@ export async function listSchedules(
   rows.sort((one, other) => one.nextAtMs - other.nextAtMs);
   const { width: terminalWidth } = terminalSize(context.io);
   await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns, { terminalWidth }));
+  for (const { record, pauseReason } of rows) {
+    if (pauseReason === undefined) continue;
+    const line = `${record} is paused: ${pauseReason}`.replace(CONTROLS, ' ');
+    context.io.stderr.write(`${line}\n`);
+  }
   if (isCut) context.io.stderr.write(`the first ${num} of each partition; more with -n\n`);
   return undefined;
 }
@@ -80,9 +92,18 @@ const waitingRow = (record: ScheduledRecord): Row => ({
   owner: record.owner,
 });
 
-const recurringRow = ({ name, cron, timeZone, nextAtMs, owner, ...partition }: RecurringRecord): Row => ({
+const recurringRow = ({
+  name,
+  cron,
+  timeZone,
+  nextAtMs,
+  owner,
+  pauseReason,
+  ...partition
+}: RecurringRecord): Row => ({
   ...{ record: `${nameOf(partition)}:${name}`, nextAtMs, cron, timeZone },
   owner,
+  pauseReason,
 });
 
 export async function showScheduled(

@@ -1,0 +1,135 @@
+import { expect } from 'chai';
+import { logService, scheduleService, securityService } from '@tidemark/rpc';
+import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
+
+const DENIED = 'TOPIC_AUTHORIZATION_FAILED';
+const jobs = { topic: 'jobs', partition: 0 };
+const acl = (user: string, operation: Binding['operation'], resourceName = 'jobs'): Binding => ({
+  resourceType: 'topic',
+  resourceName,
+  principal: `User:${user}`,
+  operation,
+});
+
+const outcomeOf = ({
+  results,
+}: {
+  results: readonly { error: { name: string } | null; result?: string }[];
+}): string => results[0]!.error?.name ?? results[0]!.result ?? 'ok';
+
+async function schedule(caller: TestCaller): Promise<number> {
+  const records = [1, 2].map(() => ({ value: Buffer.from('later'), delayMs: 3_600_000 }));
+  const { results } = await caller.call(logService.Produce, { partitions: [{ ...jobs, records }] });
+  expect(results[0]!.error).to.equal(null);
+  return results[0]!.baseOffset;
+}
+
+/** The first requests can arrive before `__schedules` has the record. */
+async function cancel(caller: TestCaller, offset: number): Promise<string> {
+  for (;;) {
+    const outcome = outcomeOf(
+      await caller.call(scheduleService.CancelScheduledRecords, { records: [{ ...jobs, offset }] }),
+    );
+    if (outcome !== 'OFFSET_NOT_AVAILABLE') return outcome;
+  }
+}
+
+async function put(caller: TestCaller, name: string, valueBytes = 1): Promise<string> {
+  const records = [{ ...jobs, name, cron: '0 0 0 1 1 ? 2099', content: { value: Buffer.alloc(valueBytes) } }];
+  return outcomeOf(await caller.call(scheduleService.PutRecurringRecords, { records }));
+}
+
+describe('scheduled records on a broker with users', function () {
+  this.timeout(60_000);
+  let secured: SecuredBroker;
+  let [ann, bob, operator] = [] as unknown as [TestCaller, TestCaller, TestCaller];
+
+  async function start(level: number): Promise<void> {
+    secured = await SecuredBroker.start({
+      'metadata.version.initial': String(level),
+      'schedules.topic.num.partitions': '1',
+    });
+    await secured.broker.createTopic('jobs', 1, { 'max.message.bytes': '10000' });
+    [ann, bob, operator] = [await secured.as('ann'), await secured.as('bob'), await secured.as('operator')];
+    await secured.allow(
+      acl('*', 'read', '*'),
+      acl('ann', 'write'),
+      acl('bob', 'write'),
+      acl('operator', 'delete'),
+    );
+  }
+
+  const listed = async (name: string) => {
+    const { results } = await secured.admin.call(scheduleService.ListRecurringRecords, {
+      partitions: [jobs],
+    });
+    return results[0]!.records.find((each) => each.name === name)!;
+  };
+
+  describe('at the current metadata.version', () => {
+    before(() => start(2));
+    after(() => secured.stop());
+
+    it('can be changed only by their owner, and by a user who may delete', async () => {
+      const offset = await schedule(ann);
+      expect(await cancel(bob, offset + 1)).to.equal(DENIED);
+      const records = [{ ...jobs, offset, deliverAtMs: 0 }];
+      expect(outcomeOf(await bob.call(scheduleService.RescheduleRecords, { records }))).to.equal(DENIED);
+      const { results } = await bob.call(scheduleService.ListScheduledRecords, {
+        partitions: [{ ...jobs, fromOffset: offset }],
+      });
+      expect(results[0]!.records.map(({ owner }) => owner)).to.deep.equal(['User:ann', 'User:ann']);
+      expect([await cancel(ann, offset + 1), await cancel(operator, offset)]).to.deep.equal([
+        'CANCELLED',
+        'CANCELLED',
+      ]);
+      expect([await put(ann, 'report'), await put(bob, 'report'), await put(ann, 'report', 2)]).to.deep.equal(
+        ['ok', DENIED, 'ok'],
+      );
+    });
+
+    it('cannot be read in __schedules with a wildcard', async () => {
+      await cancel(ann, await schedule(ann));
+      const partition = { topic: '__schedules', partition: 0 };
+      const errors = async (): Promise<readonly (string | undefined)[]> => [
+        (await bob.call(logService.Fetch, { partitions: [partition] })).results[0]!.error?.name,
+        (await bob.call(logService.SearchRecords, partition)).error?.name,
+      ];
+      expect(await errors()).to.deep.equal([DENIED, DENIED]);
+      await secured.allow(acl('bob', 'read', '__schedules'));
+      expect(await errors()).to.deep.equal([undefined, undefined]);
+    });
+
+    it('do not recur if Produce would reject them', async () => {
+      expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
+    });
+
+    it('do not recur after their user is deleted, even if its ACLs remain', async () => {
+      const eve = await secured.as('eve');
+      await secured.allow(acl('eve', 'write'));
+      await put(eve, 'fee');
+      expect(await listed('fee')).to.include({ owner: 'User:eve', pauseReason: '' });
+      await secured.admin.call(securityService.AlterScramCredentials, {
+        deletions: [{ user: 'eve', mechanism: 'SCRAM-SHA-256' }],
+      });
+      expect((await listed('fee')).pauseReason).to.equal(`${DENIED}: User:eve was deleted`);
+      await secured.createUser('eve', 'another');
+      expect((await listed('fee')).pauseReason).to.equal('');
+    });
+  });
+
+  describe('at metadata.version 1', () => {
+    before(() => start(1));
+    after(() => secured.stop());
+
+    it('have no owner, so that only a user who may delete can change them', async () => {
+      const offset = await schedule(ann);
+      expect([await cancel(ann, offset), await cancel(operator, offset)]).to.deep.equal([
+        DENIED,
+        'CANCELLED',
+      ]);
+      expect([await put(ann, 'report'), await put(bob, 'report', 2)]).to.deep.equal(['ok', DENIED]);
+      expect(await listed('report')).to.include({ owner: '', pauseReason: '' });
+    });
+  });
+});
