@@ -6,6 +6,7 @@ import type { DestinationState } from './destination.ts';
 import { checkOwner, isSameOwner, type Requester } from './ownership.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type { ScheduleRequestOf, ScheduleResponseOf } from './schedule-request.ts';
+import type { ScheduleState } from './schedule-state.ts';
 
 interface Decision<T extends 'repeat' | 'cancelRecurring'> {
   readonly records: readonly ScheduleRecord[];
@@ -58,6 +59,21 @@ export function repeat(
     owner,
   } as const;
   return { records: [record], response: { ok: true, dueMs } };
+}
+
+/** Returns POLICY_VIOLATION if the request would give its owner more than `limit` recurring records in this shard. */
+export function checkOwnerLimit(
+  state: ScheduleState,
+  { destination, name, owner }: ScheduleRequestOf<'repeat'>,
+  limit: number,
+): Failure | undefined {
+  const known = state.of(destination).recurring.get(name);
+  if (owner === undefined || known?.owner?.principal === owner.principal) return undefined;
+  let count = 0;
+  for (const { recurring } of state.destinations) count += recurring.countOf(owner.principal);
+  if (count < limit) return undefined;
+  const message = `${owner.principal} has ${count} recurring records in this partition of __schedules, and schedules.max.recurring.per.user is ${limit}: cancel some, or raise the limit`;
+  return failure('POLICY_VIOLATION', message);
 }
 
 export function cancelRecurring(

@@ -31,6 +31,7 @@ export interface Pause {
 export class RecurringRecords {
   readonly #byName = new Map<string, RecurringRecord>();
   readonly #paused = new Map<string, { readonly reason: Failure; readonly untilMs: TimestampMs }>();
+  readonly #countByPrincipal = new Map<string, number>();
   #next: RecurringRecord | undefined;
   #nextDueMs = Infinity;
 
@@ -67,16 +68,30 @@ export class RecurringRecords {
     return this.#byName.get(name);
   }
 
+  /** Number of records of one owner. */
+  countOf(principal: string): number {
+    return this.#countByPrincipal.get(principal) ?? 0;
+  }
+
   list(): readonly RecurringRecord[] {
     return [...this.#byName.values()];
   }
 
   /** `undefined` removes the record. Ends its pause. */
   set(name: string, record: RecurringRecord | undefined): void {
+    this.#count(this.#byName.get(name)?.owner, -1);
+    this.#count(record?.owner, 1);
     if (record === undefined) this.#byName.delete(name);
     else this.#byName.set(name, record);
     this.#paused.delete(name);
     this.#findNext();
+  }
+
+  #count(owner: Owner | undefined, change: number): void {
+    if (owner === undefined) return;
+    const count = this.countOf(owner.principal) + change;
+    if (count === 0) this.#countByPrincipal.delete(owner.principal);
+    else this.#countByPrincipal.set(owner.principal, count);
   }
 
   /** Of records that were paused together, the one that has waited longest goes first. */

@@ -3,7 +3,7 @@
 
 import type { Offset } from '@tidemark/core';
 import { nextToForget, rememberedFrom } from './cancellations.ts';
-import { cancelRecurring, endOccurrence, removal, repeat } from './recurring-decision.ts';
+import { cancelRecurring, checkOwnerLimit, endOccurrence, removal, repeat } from './recurring-decision.ts';
 import {
   deliveringCount,
   isAfter,
@@ -35,6 +35,8 @@ export interface ScheduleSettings {
   readonly maxDeliveryBytes: number;
   /** Maximum number of records in a delivery. */
   readonly maxDeliveryRecords: number;
+  /** Maximum number of recurring records of one principal in the shard. Default: no limit. */
+  readonly maxRecurringPerUser?: number;
 }
 
 export interface ScheduleDecision<T extends ScheduleRequest['type'] = ScheduleRequest['type']> {
@@ -58,6 +60,10 @@ export function decide(
       records: state.producerId === undefined ? [{ type: 'producer', producerId }] : [],
       response: OK,
     };
+  }
+  if (request.type === 'repeat') {
+    const tooMany = checkOwnerLimit(state, request, settings.maxRecurringPerUser ?? Infinity);
+    if (tooMany !== undefined) return { records: [], response: tooMany };
   }
   const destination = state.of(request.destination);
   const decision = decideFor(destination, request, timestampMs, settings);

@@ -1,7 +1,7 @@
 import { encodeUtf8, failure, type Offset, type Owner } from '@tidemark/core';
 import type { Pause, Requester } from '@tidemark/schedule';
 import { expect } from 'chai';
-import { orders as destination, record, Schedules, START_MS } from './schedules.ts';
+import { LIMITS, orders as destination, record, Schedules, START_MS } from './schedules.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';
 const ownerOf = (user: string): Owner => ({ principal: `User:${user}`, host: '10.0.0.1', clientId: '' });
@@ -89,6 +89,20 @@ describe('the owner of a record', () => {
     schedules.pass(10_000);
     expect(schedules.delivered).to.deep.equal(['r2', 'report']);
     expect(cancelRecurring('operator', 'report')).to.equal('CANCELLED');
+  });
+
+  it('has a limited number of recurring records', () => {
+    schedules = new Schedules(undefined, { ...LIMITS, maxRecurringPerUser: 2 });
+    expect(['a', 'b', 'c', 'a'].map((name) => put(schedules, 'ann', name))).to.deep.equal([
+      'ok',
+      'ok',
+      'POLICY_VIOLATION',
+      'ok',
+    ]);
+    expect(put(schedules, 'bob', 'c')).to.equal('ok');
+    schedules.pass(10_000);
+    cancelRecurring('ann', 'a');
+    expect(['d', 'e'].map((name) => put(schedules, 'ann', name))).to.deep.equal(['ok', 'POLICY_VIOLATION']);
   });
 
   it('is kept when the records of many other owners are removed', () => {

@@ -24,6 +24,11 @@ export const scheduleSpecs = {
     derivedDefault: '2, or 1 in a single-node cluster',
     doc: 'The min.insync.replicas of `__schedules`, limited to its replication factor. It applies when the topic is created.',
   }),
+  'schedules.max.recurring.per.user': int(10_000, {
+    own: true,
+    min: 0,
+    doc: 'How many recurring records one user can own in each partition of `__schedules`. Further ones are rejected with POLICY_VIOLATION. A partition of a topic has at most 1000, so a lower value keeps one user from taking them all.',
+  }),
   'schedules.topic.segment.bytes': int(100 * MIB, {
     own: true,
     min: MIB,

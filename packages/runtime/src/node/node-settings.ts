@@ -192,6 +192,7 @@ function scheduleSettings(config: BrokerConfig, limits: CoordinatorLimits): Node
       aheadMs: 20,
       maxDeliveryBytes: MIB / 4,
       maxDeliveryRecords: 1_000,
+      maxRecurringPerUser: config.get('schedules.max.recurring.per.user'),
     },
     limits,
     commitTimeout: { ms: config.get(commitTimeout), setting: commitTimeout },
