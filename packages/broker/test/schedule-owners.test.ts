@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { nodeCodecs } from '@tidemark/compression';
+import { BatchBuilder, DELAY_HEADER } from '@tidemark/record';
 import { logService, scheduleService, securityService } from '@tidemark/rpc';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
@@ -102,6 +104,24 @@ describe('scheduled records on a broker with users', function () {
 
     it('do not recur if Produce would reject them', async () => {
       expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
+    });
+
+    it('count against the quota with their size before compression', async () => {
+      const zoe = await secured.as('zoe');
+      await secured.allow(acl('zoe', 'write'));
+      await secured.admin.call(securityService.AlterClientQuotas, {
+        alterations: [{ entity: { user: 'zoe' }, changes: [{ name: 'producer_byte_rate', value: 10_000 }] }],
+      });
+      const builder = new BatchBuilder({ capacityBytes: 1_024 });
+      builder.append(Date.now(), null, Buffer.alloc(1_000_000), [
+        { key: DELAY_HEADER, value: Buffer.from('3600000') },
+      ]);
+      const batches = Buffer.from(builder.build({ compression: 'gzip', codecs: nodeCodecs() }));
+      const { results, throttleMs } = await zoe.call(logService.Produce, {
+        partitions: [{ ...jobs, batches }],
+      });
+      expect(results[0]!.error).to.equal(null);
+      expect(throttleMs).to.be.within(40_000, 100_000);
     });
 
     it('do not recur after their user is deleted, even if its ACLs remain', async () => {

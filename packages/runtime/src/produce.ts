@@ -227,8 +227,8 @@ export class ProducePath {
 
   #append(
     partition: Partition,
-    { bytes, batches, shift, scheduledCount = 0 }: ProducedBatches,
-    { acks, trace, traffic }: ProduceRequest,
+    { bytes, batches, shift, scheduledCount = 0, scheduledBytes = 0 }: ProducedBatches,
+    { acks, trace, traffic, charge }: ProduceRequest,
   ): Attempt | Failure {
     const startedMs = this.#clock.monotonicMs();
     const appended = partition.append(bytes, batches);
@@ -236,6 +236,7 @@ export class ProducePath {
     if (scheduledCount > 0 && !appended.duplicate) {
       const range = { baseOffset: appended.baseOffset, endOffset: endOf(appended.lastOffset) };
       this.schedules?.appended(partition, range, scheduledCount);
+      if (scheduledBytes > bytes.length) charge?.(scheduledBytes - bytes.length);
     }
     const attempt = { partition, appended, shift, acknowledged: acknowledgement(partition, appended, acks) };
     if (!appended.duplicate) {

@@ -58,6 +58,8 @@ export interface ProduceRequest {
   readonly transactionalId?: string | undefined;
   /** Becomes the owner of scheduled records. */
   readonly principal?: string | undefined;
+  /** Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered without compression. */
+  readonly charge?: ((bytes: number) => void) | undefined;
   /** See `TransactionJoin`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
   /** Checks record headers that depend on the producer's permissions. */

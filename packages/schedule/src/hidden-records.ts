@@ -50,6 +50,8 @@ export interface HiddenBatches {
   readonly shift: number;
   /** Number of hidden records. */
   readonly count: number;
+  /** Their size before compression, which is how they are stored and delivered. */
+  readonly payloadBytes: number;
 }
 
 /** A record with its schedule as the producer has set it. */
@@ -128,6 +130,7 @@ export function hideScheduled(
   const apart: HiddenRecord[] = [];
   let first = 0;
   let count = 0;
+  let payloadBytes = 0;
   let endsWithGap = false;
   let compression: CompressionType = 'none';
   for (const { bytes: sent, mayHide } of requested) {
@@ -138,6 +141,7 @@ export function hideScheduled(
     const bytes = hasDue ? withoutHeaders(sent, { codecs }, (key) => isScheduleHeader({ key })) : sent;
     if (isFailure(bytes)) return bytes;
     count += hidden.size;
+    for (const { payload } of hidden.values()) payloadBytes += payload.length;
     endsWithGap = hidden.size > 0 && hidden.size < header.recordCount && hidden.has(header.lastOffsetDelta);
     if (hidden.size === 0) batches.push(bytes);
     else if (hidden.size === header.recordCount) {
@@ -158,7 +162,7 @@ export function hideScheduled(
   }
   // Some clients, such as kafkajs 2.2.4, ask for the offset after the last record again and again. A control record lets them continue.
   if (endsWithGap) batches.push(endOfGap(nowMs));
-  if (apart.length === 0) return { ok: true, batches, shift: 0, count };
+  if (apart.length === 0) return { ok: true, batches, shift: 0, count, payloadBytes };
   const { length: shift } = apart;
   const records = apart.map((record, at) => ({ ...record, distance: record.distance + shift - at }));
   return {
@@ -166,6 +170,7 @@ export function hideScheduled(
     batches: [controlBatch(records, owner, nowMs, codecs, { compression }), ...batches],
     shift,
     count,
+    payloadBytes,
   };
 }
 

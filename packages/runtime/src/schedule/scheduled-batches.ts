@@ -13,6 +13,8 @@ export interface ProducedBatches {
   readonly shift?: number | undefined;
   /** Number of hidden records. Default: 0. */
   readonly scheduledCount?: number | undefined;
+  /** Their size before compression. Default: 0. */
+  readonly scheduledBytes?: number | undefined;
 }
 
 /** `bytes` contains the validated `batches`. `owner` is the principal of the producer. Returns INVALID_RECORD if a schedule is invalid. */
@@ -41,5 +43,12 @@ export function withoutScheduled(
     appended.push({ at, ...readBatchHeader(batch), hasMarkedHeader: false });
     at += batch.length;
   }
-  return { ok: true, bytes: joined, batches: appended, shift: hidden.shift, scheduledCount: hidden.count };
+  return {
+    ok: true,
+    bytes: joined,
+    batches: appended,
+    shift: hidden.shift,
+    scheduledCount: hidden.count,
+    scheduledBytes: hidden.payloadBytes,
+  };
 }

@@ -19,6 +19,7 @@ import {
 } from '@tidemark/messages';
 import type { AcksLevel, ProduceOutcome, ProducePartition, PartitionAddress } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
+import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { answerPartitions, checkEpoch } from '../partitions.ts';
 import type { ProducePermission } from './produce-permission.ts';
@@ -125,6 +126,7 @@ export interface ProduceArrival {
   readonly receivedMs: number;
   readonly traceParent: string | undefined;
   readonly traffic: CallerTraffic;
+  readonly quota: CallerQuotas;
 }
 
 /** Validates and appends synchronously. `answer` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
@@ -151,6 +153,7 @@ export function startProduce(
         partitions,
         transactionalId: transactionalId === '' ? undefined : transactionalId,
         principal: permission.principal,
+        charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
         supportsJoin: !partitionsAdded,
         headerRule: permission.headerRule,
         trace,

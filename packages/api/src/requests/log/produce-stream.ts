@@ -98,7 +98,7 @@ class ProduceStream implements StreamHandler {
     const receivedMs = this.#context.clock.monotonicMs();
     const bytes = recordBytes(request);
     const traceParent = message.traceparent || this.#stream.traceParent;
-    const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic };
+    const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic, quota: this.#quota };
     const budget = this.#context.replicas.requestBudget;
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;

@@ -34,7 +34,7 @@ export const produce = defineRequest({
     context.metrics.rpc('Produce').requestBytes += bytes;
     let released: Promise<void> | undefined;
     try {
-      const arrival = { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller) };
+      const arrival = { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota };
       const started = startProduce(context, request, arrival, producePermission(context, caller));
       released = started.released;
       const answer = await started.answer;
