@@ -26,6 +26,8 @@ interface Lock {
 interface Job {
   readonly name: string;
   deliveries: number;
+  /** When a response first had the record, by delivery count. */
+  readonly sentMs: number[];
   /** The highest delivery count with which a member has reported a start or a failure. */
   attempts: number;
   /** The last attempt that a broker has confirmed, and when. */
@@ -162,6 +164,7 @@ export class QueueHistory implements RequestObserver {
           attempts: 0,
           counted: undefined,
           released: new Set<number>(),
+          sentMs: [],
           lock: undefined,
           finishedMs: undefined,
         },
@@ -186,11 +189,13 @@ export class QueueHistory implements RequestObserver {
     const { topic } = this.#options;
     for (const { partition, acquired } of results.filter((result) => result.topic === topic)) {
       const untilMs = askedMs + (waitedMs + lockDurationMs) * FAST;
-      for (const { firstOffset, lastOffset, deliveryCount } of acquired) {
+      for (const { firstOffset, lastOffset, deliveryCount, start } of acquired) {
         const lock = { memberId, deliveryCount, untilMs };
         for (let offset = firstOffset; offset <= lastOffset; offset++) {
           const job = this.#job(partition, offset);
           this.#checkDelivery(job, lock, askedMs);
+          if (start === 'SHARE_START_RULE_REPORT') this.#checkFirst(job, deliveryCount, askedMs);
+          job.sentMs[deliveryCount] ??= this.#options.nowMs();
           this.#checkOrder(job, askedMs + waitedMs * FAST);
           this.#overtake(partition, offset, job);
           this.deliveries += 1;
@@ -221,6 +226,15 @@ export class QueueHistory implements RequestObserver {
       report('delivery-not-counted', `${name} has the delivery count ${count} after ${before}`);
     }
     this.#checkStarted(job, count - 1);
+  }
+
+  /** The record is no suspect, so no earlier delivery with this count was lost. */
+  #checkFirst({ name, sentMs, released }: Job, count: number, askedMs: number): void {
+    if ((sentMs[count] ?? Infinity) >= askedMs || released.has(count)) return;
+    this.#options.report(
+      'delivery-not-counted',
+      `${name} is no suspect, although the lock of delivery ${count} was lost`,
+    );
   }
 
   #checkStarted({ name, attempts }: Job, used: number): void {

@@ -22,7 +22,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     file: 'runtime/dist/queue/share-partition-leader.js',
     find: 'const failed = await this.#stored();',
     replace: 'void this.#stored(); const failed = undefined;',
-    expected: ['record-locked-twice'],
+    expected: ['delivery-not-counted', 'record-locked-twice'],
   },
   {
     name: 'a crash uses up an attempt of records that were only prefetched',
