@@ -192,6 +192,37 @@ describe('tidemark group and consume -g', function () {
     }
   });
 
+  it('shows why dead letters are paused, and which belong to a deleted topic', async () => {
+    const setting = 'errors.deadletterqueue.topic.name';
+    const resource = { type: 'group', name: 'mailers' } as const;
+    for (const name of ['mails', 'mails-dead']) await admin.createTopic({ name });
+    await admin.alterConfigs([
+      { resource, changes: { [setting]: 'mails-dead', 'share.auto.offset.reset': 'earliest' } },
+    ]);
+    await admin.deleteTopic('mails-dead');
+    await cli(['produce', 'mails'], 'hello\n');
+    const queue = new QueueConsumer({ brokers: [server.address], groupId: 'mailers', topics: ['mails'] });
+    for await (const job of queue) if (await job.reject()) break;
+    await queue.close();
+    const record = { topic: 'mails', partition: 0, offset: 0 };
+    await eventually(
+      'paused dead letters',
+      60_000,
+      async () => (await admin.describeShareRecord('mailers', record)).pausedDeadLetters,
+    );
+    const { stdout } = await cli(['group', 'describe', 'mailers']);
+    expect(stdout.replace(/\s+/g, ' ')).to.include(
+      'PAUSED dead letters of mails:0 (1 waiting): the dead-letter topic mails-dead does not exist',
+    );
+    await admin.createTopic({ name: 'mails-dead' });
+    await startsAt('mailers', 1);
+    const { topicId } = await admin.describeTopic('mails');
+    await admin.deleteTopic('mails');
+    await admin.createTopic({ name: 'mails' });
+    expect(await json(['dlq', 'show', 'mailers', 'mails:0:0'])).to.include({ topicId, isTopicDeleted: true });
+    await admin.alterConfigs([{ resource, changes: { [setting]: '' } }]);
+  });
+
   it('names the command for the settings of a group, and the options for its type', async () => {
     const altered = await cli(['group', 'alter', 'packers', '--set', 'share.order=random']);
     expect(altered.stderr).to.include('tidemark group configs packers');
