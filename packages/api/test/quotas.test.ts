@@ -127,6 +127,17 @@ describe('a client quota that changes while a client is throttled', () => {
   }
   const shop = { principal: 'User:ann', host: '127.0.0.1', clientId: 'shop' };
 
+  it('does not let a call pass that is cancelled while it waits', async () => {
+    const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1 });
+    const quota = quotas.of(shop);
+    quota.use('producer_byte_rate', 10_000);
+    let isCancelled = false;
+    const waiting = quotas.readyHeld(quota, 'producer_byte_rate', 0, () => isCancelled).catch(String);
+    isCancelled = true;
+    await clock.advance(60_000);
+    expect(await waiting).to.contain('producer_byte_rate is exceeded');
+  });
+
   const changes: readonly (readonly [string, Change, Change])[] = [
     ['increased', { clientId: 'shop', value: 1 }, { clientId: 'shop', value: 1_000 }],
     ['decreased', { clientId: 'shop', value: 10 }, { clientId: 'shop', value: 1 }],

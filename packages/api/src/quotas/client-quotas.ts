@@ -154,7 +154,7 @@ export class ClientQuotas {
     };
   }
 
-  /** Like `quota.ready`, but reserves memory for the waiting call. Throws THROTTLING_QUOTA_EXCEEDED if too much memory is already reserved. */
+  /** Like `quota.ready`, but reserves memory for the waiting call. Throws THROTTLING_QUOTA_EXCEEDED if too much is reserved, or the call ends. */
   async readyHeld(
     quota: CallerQuotas,
     name: QuotaName,
@@ -170,6 +170,8 @@ export class ClientQuotas {
       );
     }
     await quota.ready(name, isOver).finally(release);
+    // A client must not get past its quota by cancelling its calls.
+    if (isOver()) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   }
 
   #pause(ms: number): Promise<void> {

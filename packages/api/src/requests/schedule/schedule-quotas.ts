@@ -1,6 +1,5 @@
 // The content of scheduled records counts against the same quotas as produced and fetched records.
 
-import { TidemarkError } from '@tidemark/core';
 import type { BrokerContext } from '../../node.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { Call } from '../../request.ts';
@@ -13,9 +12,6 @@ export async function readyQuota(
   heldBytes = 0,
 ): Promise<CallerQuotas> {
   const quota = quotas.of(call.caller);
-  if (quota.waitMs(name) === 0) return quota;
-  await quotas.readyHeld(quota, name, heldBytes, () => call.isOver);
-  // A client must not get past its quota by cancelling its calls.
-  if (call.isOver) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
+  if (quota.waitMs(name) > 0) await quotas.readyHeld(quota, name, heldBytes, () => call.isOver);
   return quota;
 }
