@@ -142,13 +142,10 @@ describe('scheduled records on a broker with users', function () {
     before(() => start(1));
     after(() => secured.stop());
 
-    it('have no owner, so that only a user who may delete can change them', async () => {
+    it('have no owner, so that every writer can change them as before', async () => {
       const offset = await schedule(ann);
-      expect([await cancel(ann, offset), await cancel(operator, offset)]).to.deep.equal([
-        DENIED,
-        'CANCELLED',
-      ]);
-      expect([await put(ann, 'report'), await put(bob, 'report', 2)]).to.deep.equal(['ok', DENIED]);
+      expect(await cancel(bob, offset)).to.equal('CANCELLED');
+      expect([await put(ann, 'report'), await put(bob, 'report', 2)]).to.deep.equal(['ok', 'ok']);
       expect(await listed('report')).to.include({ owner: '', pauseReason: '' });
     });
   });

@@ -11,20 +11,20 @@ export interface Requester {
 
 /**
  * Returns TOPIC_AUTHORIZATION_FAILED if `requester` may not change the record that `what` names. `owner` is a principal, or undefined if the
- * record was stored without one. Only brokers of the first version send no requester, and these let every writer change every record.
+ * record was stored without one. Such a record stays open to every writer, as it was when it was stored. So do all records on brokers of the first
+ * version, which send no requester.
  */
 export function checkOwner(
   requester: Requester | undefined,
   owner: string | undefined,
   what: string,
 ): Failure | undefined {
-  if (requester === undefined || requester.mayDelete || requester.caller.principal === owner)
-    return undefined;
+  if (requester === undefined || owner === undefined) return undefined;
+  if (requester.mayDelete || requester.caller.principal === owner) return undefined;
   // Does not name the owner, because that requires permission to read the topic.
-  const reason = owner === undefined ? 'was stored without an owner' : 'belongs to another user';
   return failure(
     'TOPIC_AUTHORIZATION_FAILED',
-    `${what} ${reason}: to change it, ${requester.caller.principal} needs the permission to delete on the topic`,
+    `${what} belongs to another user: to change it, ${requester.caller.principal} needs the permission to delete on the topic`,
   );
 }
 

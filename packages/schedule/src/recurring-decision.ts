@@ -33,13 +33,10 @@ export function repeat(
   const known = recurring.get(name);
   const hasSameTimes = known?.expression === expression && known.timeZone === timeZone;
   const denied = checkChange(state, name, requester);
-  if (hasSameTimes && known.storedAt === samePayloadAt) {
-    // An application can go on declaring a record from before there were owners, although it may not change it.
-    const keepsOwner =
-      denied === undefined ? isSameOwner(known.owner, owner ?? known.owner) : known.owner === undefined;
-    if (keepsOwner) return { records: [], response: { ok: true, dueMs: known.dueMs } };
-  }
   if (denied !== undefined) return refuse(denied);
+  if (hasSameTimes && known.storedAt === samePayloadAt && isSameOwner(known.owner, owner ?? known.owner)) {
+    return { records: [], response: { ok: true, dueMs: known.dueMs } };
+  }
   if (progress.recurring === name) return refuse(busy(name));
   if (known === undefined && recurring.size >= MAX_RECURRING) {
     const message = `the partition has ${recurring.size} recurring records, which is the limit: cancel others first`;

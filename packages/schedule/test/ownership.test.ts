@@ -76,19 +76,17 @@ describe('the owner of a record', () => {
     ]);
   });
 
-  it('may be missing: the record is delivered, and only a user who may delete can change it', () => {
+  it('may be missing: the record is delivered, and every writer can change it or take it over', () => {
     schedules.accept(record(1, 5_000), record(2, 5_000));
     schedules.repeat('report', '0/10 * * * * ?');
-    expect([
-      cancel('ann', 1),
-      move('ann', 1),
-      put(schedules, 'ann', 'report', '0 * * * * ?'),
-      cancelRecurring('ann', 'report'),
-    ]).to.deep.equal([DENIED, DENIED, DENIED, DENIED]);
-    expect(cancel('operator', 1)).to.equal('CANCELLED');
+    expect(cancel('ann', 1)).to.equal('CANCELLED');
     schedules.pass(10_000);
     expect(schedules.delivered).to.deep.equal(['r2', 'report']);
-    expect(cancelRecurring('operator', 'report')).to.equal('CANCELLED');
+    expect(put(schedules, 'ann', 'report')).to.equal('ok');
+    expect([cancelRecurring('bob', 'report'), cancelRecurring('ann', 'report')]).to.deep.equal([
+      DENIED,
+      'CANCELLED',
+    ]);
   });
 
   it('has a limited number of recurring records', () => {
