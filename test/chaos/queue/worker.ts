@@ -13,7 +13,7 @@ const queue = new QueueConsumer<Uint8Array, QueueJob>({
   topics: [topic],
   // A worker that fetches more keeps jobs from others. Half as many in advance, so that it does not wait for the next ones.
   config: { 'max.poll.records': Math.ceil(concurrency * 1.5), 'share.acquire.mode': 'record_limit' },
-  valueDeserializer: jsonDeserializer as (bytes: Uint8Array) => QueueJob,
+  valueDeserializer: jsonDeserializer<QueueJob>,
   onError: (error) => {
     if (error instanceof TidemarkError) process.stderr.write(`${String(error)}\n`);
   },
