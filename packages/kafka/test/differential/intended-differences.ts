@@ -212,7 +212,7 @@ const groups: readonly IntendedDifference[] = [
     text: 'Streams groups (KIP-1071) are not supported. Kafka Streams works with its default, `group.protocol=classic`.',
   },
   {
-    text: 'Share groups (KIP-932) differ in a few points. An attempt counts even if the broker crashes during it, and a late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [queues.md](queues.md).',
+    text: 'Share groups (KIP-932) differ in a few points. If a lock expires or a connection fails, the delivery counts only if the record was alone in its response. The records are then delivered one per response, so that one that crashes its consumer does not use up the attempts of the others. A late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [queues.md](queues.md).',
     matches: [
       match('ShareFetch.errorCode', 'NONE', 'UNKNOWN_MEMBER_ID', /^ShareFetch\/new session memberId="~/),
     ],
