@@ -3,3 +3,7 @@ import { register } from 'node:module';
 
 process.setSourceMapsEnabled(true);
 register('./typescript-hooks.js', import.meta.url);
+
+// Mocha would otherwise try `require` first. That bypasses the hooks, runs a file unchanged if it happens to be valid JavaScript, and hides the
+// error of a failed import.
+Object.defineProperty(process.features, 'require_module', { value: false });
