@@ -11,6 +11,8 @@ interface Replica {
   readonly log: {
     readonly config?: typeof DEFAULT_CONFIG;
     readonly durableLogStartOffset?: number;
+    readonly logStartOffset?: number;
+    readonly logEndOffset?: number;
     readonly flushedOffset: number;
     readonly isQuiet: boolean;
   };
@@ -38,6 +40,7 @@ function watched() {
     const replicas = { partition: (_: string, partition: number) => held.get(`${id}/${partition}`) };
     return {
       id,
+      key: { directoryId: `directory ${id}` },
       node: { image, replicas, partitionsOf: (topic: string) => (topic === RECORD_TOPIC ? places : []) },
     };
   });
@@ -93,6 +96,24 @@ describe('replica checks', () => {
     deleteBefore(5);
     expect(look()).to.deep.equal([]);
     has(2, 0, { log: { ...log, durableLogStartOffset: 4 } });
+    expect(look()).to.deep.equal(['deleted-record-back']);
+  });
+
+  it('detect a replica that has forgotten a deletion, unless it is empty', () => {
+    const { has, look, delete: deleteBefore } = watched();
+    const log = {
+      durableLogStartOffset: 5,
+      logStartOffset: 5,
+      logEndOffset: 10,
+      flushedOffset: 10,
+      isQuiet: true,
+    };
+    has(1, 0, { log });
+    deleteBefore(5);
+    expect(look()).to.deep.equal([]);
+    has(1, 0, { log: { ...log, logStartOffset: 0, logEndOffset: 0 } });
+    expect(look()).to.deep.equal([]);
+    has(1, 0, { log: { ...log, logStartOffset: 0 } });
     expect(look()).to.deep.equal(['deleted-record-back']);
   });
 
