@@ -51,13 +51,14 @@ export class HostileRun {
   }
 
   /** `settings` are added to the default settings. */
-  static async start({ settings, nodeOptions }: ServerOptions = {}): Promise<HostileRun> {
+  static async start({ settings, nodeOptions, environment }: ServerOptions = {}): Promise<HostileRun> {
     const folder = mkdtempSync(join(tmpdir(), 'tidemark-hostile-'));
     const authority = new Authority(folder, 'authority');
     const node = authority.issue({ commonName: 'node-1', names: ['127.0.0.1'] });
     const client = authority.issue({ commonName: 'mallory' });
     const server = await startServer({
       ...(nodeOptions && { nodeOptions }),
+      environment,
       settings: {
         listeners: LISTENERS,
         'listener.security.protocol.map': 'CLIENT_SASL:SASL_PLAINTEXT,KAFKA_SASL:SASL_PLAINTEXT,PEER:SSL',

@@ -15,6 +15,8 @@ const SMALL = {
   'max.inflated.batch.bytes': '33554432',
   'log.tail.bytes': '33554432',
 };
+/** As in the image: docs/operations.md, "Memory". */
+const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** Old objects. Small enough that objects created by attackers would fill it. */
 const HEAP_MB = 96;
 /** Three semi-spaces of 16 MiB, which `--max-old-space-size` does not include. */
@@ -31,6 +33,7 @@ describe('a broker under attack', function () {
   it('serves a healthy client within its memory limits', async () => {
     const run = await HostileRun.start({
       settings: SMALL,
+      environment: ALLOCATOR,
       nodeOptions: [`--max-old-space-size=${HEAP_MB}`],
     });
     const lines = [HEADER];
