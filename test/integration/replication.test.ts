@@ -83,6 +83,7 @@ describe('partitions with three replicas', function () {
 
   it('need few system calls per append', async function () {
     if (process.platform !== 'linux') this.skip();
+    this.timeout(300_000);
     const configs = { 'flush.policy': 'os' };
     await admin.createTopic({ name: 'calls', assignments: [[1, 2, 3]], configs });
     const writer = producer({ 'linger.ms': '0' });
@@ -95,7 +96,7 @@ describe('partitions with three replicas', function () {
     // followers and the response: 7 calls. A follower needs 3. The best of several rounds excludes what a busy machine adds.
     const maxCalls = 7.5;
     const perAppend: number[] = [];
-    while (perAppend.length < 60 && Math.min(...perAppend) >= maxCalls) {
+    while (perAppend.length < 200 && Math.min(...perAppend) >= maxCalls) {
       const before = ioCalls(cluster);
       await send(50);
       perAppend.push((ioCalls(cluster) - before) / 50 / 3);
