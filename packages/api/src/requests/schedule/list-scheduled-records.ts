@@ -6,7 +6,7 @@ import { contentOf } from './schedule-content.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
-import { readyQuota } from './schedule-quotas.ts';
+import { readyQuota } from '../../quotas/ready-quota.ts';
 import { answerEach, askSchedules } from './schedule-requests.ts';
 
 const MAX_COUNT = 1_000;

@@ -11,7 +11,7 @@ import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { contentBytes, payloadOf } from './schedule-content.ts';
-import { readyQuota } from './schedule-quotas.ts';
+import { readyQuota } from '../../quotas/ready-quota.ts';
 import { answerEach, requesterOf } from './schedule-requests.ts';
 
 const MAX_NAME_LENGTH = 249;

@@ -1,8 +1,8 @@
-// The content of scheduled records counts against the same quotas as produced and fetched records.
+// For requests other than Produce and Fetch that count against the byte rates, such as those for scheduled records and resends.
 
-import type { BrokerContext } from '../../node.ts';
-import type { CallerQuotas } from '../../quotas/client-quotas.ts';
-import type { Call } from '../../request.ts';
+import type { BrokerContext } from '../node.ts';
+import type { CallerQuotas } from './client-quotas.ts';
+import type { Call } from '../request.ts';
 
 /** Waits until the quota allows the call. `heldBytes`: the content in the request. Throws THROTTLING_QUOTA_EXCEEDED if the call cannot wait. */
 export async function readyQuota(
