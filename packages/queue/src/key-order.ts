@@ -43,7 +43,7 @@ export class KeyOrder {
     }
   }
 
-  /** The records will not be delivered again. Unblocks those that have waited only for them. */
+  /** The records will not be delivered again. Unblocks records that have waited only for them. */
   finished(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) {
       const next = this.#next.take(offset);

@@ -56,7 +56,7 @@ export class Provisioner {
     return this.ensureTopic({ name, partitions: 1, configs });
   }
 
-  /** `wanted` gets the settings that the group has. Only those that differ are written. */
+  /** `wanted` gets the settings that the group has. Only changed values are written. */
   configureGroup(
     name: string,
     wanted: (own: ReadonlyMap<string, string>) => Promise<Settings>,

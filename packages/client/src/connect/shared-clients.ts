@@ -22,7 +22,7 @@ export interface CloseOptions {
 
 /** Processes a queue or topic in the background. It reports errors to `onError` and tries again, until it is closed. */
 export interface Worker {
-  /** Starts no further handlers, and waits for those that run. In a handler, call it without `await`. Idempotent. */
+  /** Starts no further handlers, and waits for the running ones. In a handler, call it without `await`. Idempotent. */
   close(options?: CloseOptions): Promise<void>;
 }
 
