@@ -152,7 +152,8 @@ async function main(options: Options): Promise<void> {
       const measurements = await withSystems(folder, flush, (systems) => measureSpeed(systems, options));
       rows.push(...loads.flatMap((load) => speedRows(flush, load, measurements)));
     }
-    if (backlog !== undefined) rows.push(await withSystems(folder, 'os', (systems) => memoryRow(systems, backlog)));
+    if (backlog !== undefined)
+      rows.push(await withSystems(folder, 'os', (systems) => memoryRow(systems, backlog)));
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

@@ -59,12 +59,13 @@ export class QueueWorker<T> implements WorkerLoop {
       ...clients.options,
       groupId: queue,
       topics: [queue],
-      // A worker locks only the jobs that it can start, so the others are left for idle workers.
+      // A worker locks only the jobs that it can start within moments, so the others are left for idle workers.
       config: {
         ...clients.options.config,
         'max.poll.records': concurrency,
         'share.acquire.mode': 'record_limit',
       },
+      prefetchesShortJobs: true,
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
       onError: (error, job) => clients.onError(error, job?.record),

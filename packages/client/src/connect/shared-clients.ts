@@ -70,8 +70,7 @@ export class SharedClients {
       }
       const { record, setUp } = create();
       await setUp();
-      const config = { ...this.options.config, 'linger.ms': 0, 'max.request.size': MAX_RECORD_BYTES };
-      await (this.#producer ??= new Producer({ ...this.options, config })).send(record);
+      await (this.#producer ??= this.#createProducer()).send(record);
     });
   }
 
@@ -123,6 +122,11 @@ export class SharedClients {
 
   async close(options: CloseOptions): Promise<void> {
     await (this.#closing ??= this.#close(closeTimeoutMs(options)));
+  }
+
+  #createProducer(): Producer {
+    const config = { ...this.options.config, 'linger.ms': 0, 'max.request.size': MAX_RECORD_BYTES };
+    return new Producer({ ...this.options, config });
   }
 
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/rpc';
 import { ConsumerRecord, type RecordDeserializers } from '../consumer/consumer-record.ts';
-import { nameOfLocked, type LockedRecords, type RecordLock } from './locked-records.ts';
+import { lockedRecords, nameOfLocked, type LockedRecords, type RecordLock } from './locked-records.ts';
 
 export interface DeliveryOptions<K, V> {
   readonly locked: RecordLock;
@@ -13,6 +13,8 @@ export interface DeliveryOptions<K, V> {
   /** In offset order. `batches` can contain other records in between. */
   readonly acquired: readonly Omit<AcquiredRecordsOutput, 'start'>[];
   readonly start: ShareStartRuleOutput;
+  /** When records that were not read are to be released, on the monotonic clock. */
+  readonly staleAtMs: number;
   readonly batches: Uint8Array;
   readonly deserializers: RecordDeserializers<K, V>;
   /** The log has no records with these offsets. */
@@ -53,10 +55,8 @@ export class Delivery<K, V> {
     return this.#recordCount;
   }
 
-  /** When half of the lock time is over, on the monotonic clock. */
   get staleAtMs(): number {
-    const { lockedUntilMs, lockMs } = this.#options.locked;
-    return lockedUntilMs - lockMs / 2;
+    return this.#options.staleAtMs;
   }
 
   next(): DeliveredRecord<K, V> | undefined {
@@ -72,7 +72,7 @@ export class Delivery<K, V> {
       this.#advanceTo(offset + 1);
       return {
         record: new ConsumerRecord(locked.topic, locked.partition, cursor, deserializers),
-        locked: { ...locked, deliveryCount, firstOffset: offset, lastOffset: offset, hasResult: false },
+        locked: lockedRecords(locked, offset, offset, deliveryCount),
       };
     }
     const { failure } = cursor;
@@ -104,7 +104,7 @@ export class Delivery<K, V> {
     while (this.#next < offset) {
       const { deliveryCount, lastOffset: end } = acquired[this.#at]!;
       const lastOffset = Math.min(end, offset - 1);
-      skipped.push({ ...locked, deliveryCount, firstOffset: this.#next, lastOffset });
+      skipped.push(lockedRecords(locked, this.#next, lastOffset, deliveryCount));
       this.#advanceTo(lastOffset + 1);
     }
     return skipped;

@@ -13,7 +13,9 @@ export interface JobContext<K, V> {
   readonly acknowledger: Acknowledger;
   readonly maxProcessingMs: number;
   readonly onLate: (job: Job<K, V>, error: TidemarkError) => void;
-  /** Called when the job is acknowledged or its lock is lost. */
+  /** Called when the application has decided on the result, `durationMs` after it got the job. */
+  readonly onResult: (job: Job<K, V>, durationMs: number) => void;
+  /** Called when the result is stored or the lock is lost. */
   readonly onEnd: (job: Job<K, V>) => void;
 }
 
@@ -48,6 +50,7 @@ export class Job<K, V> {
   readonly deliveryCount: number;
   readonly #context: JobContext<K, V>;
   readonly #locked: LockedRecords;
+  readonly #startedMs: number;
   /** Created on first use, because that takes time. */
   #controller: AbortController | undefined;
   /** Why others can get the record. */
@@ -63,7 +66,8 @@ export class Job<K, V> {
     this.deliveryCount = locked.deliveryCount;
     this.#context = context;
     this.#locked = locked;
-    this.#renewedUntilMs = context.clock.monotonicMs() + context.maxProcessingMs;
+    this.#startedMs = context.clock.monotonicMs();
+    this.#renewedUntilMs = this.#startedMs + context.maxProcessingMs;
     this.#renewLater();
   }
 
@@ -152,7 +156,8 @@ export class Job<K, V> {
   }
 
   async #send(type: AcknowledgeType, details: FailureDetails): Promise<boolean> {
-    const { acknowledger, onLate, onEnd } = this.#context;
+    const { acknowledger, clock, onResult, onLate, onEnd } = this.#context;
+    onResult(this, clock.monotonicMs() - this.#startedMs);
     const error = await acknowledger.send(this.#locked, type, details);
     onEnd(this);
     if (error !== undefined) onLate(this, error);

@@ -23,6 +23,27 @@ export interface LockedRecords extends RecordLock {
   hasResult?: boolean;
 }
 
+/** Without a spread, which takes several times as long. */
+export function lockedRecords(
+  { topic, topicId, partition, memberId, lockMs, lockedUntilMs }: RecordLock,
+  firstOffset: number,
+  lastOffset: number,
+  deliveryCount: number,
+): LockedRecords {
+  return {
+    topic,
+    topicId,
+    partition,
+    memberId,
+    lockMs,
+    lockedUntilMs,
+    firstOffset,
+    lastOffset,
+    deliveryCount,
+    hasResult: false,
+  };
+}
+
 /** For example `orders-3@17`. */
 export const nameOfLocked = ({ topic, partition, firstOffset, lastOffset }: LockedRecords): string =>
   `${partitionName(topic, partition)}@${firstOffset}${lastOffset === firstOffset ? '' : `-${lastOffset}`}`;

@@ -17,6 +17,7 @@ import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts
 import { thrownText } from '../thrown-text.ts';
 import { Acknowledger } from './acknowledger.ts';
 import { Job, type JobContext } from './job.ts';
+import { PrefetchWindow } from './prefetch-window.ts';
 import { runJobs, type JobHandler, type QueueRunOptions } from './queue-run.ts';
 import { ShareCalls } from './share-calls.ts';
 import { ShareFetcher } from './share-fetcher.ts';
@@ -45,6 +46,8 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * gets the suspects one at a time. Default: false.
    */
   readonly forwardsJobs?: boolean | undefined;
+  /** With `share.acquire.mode=record_limit`, exceeds `max.poll.records` while jobs take less than a few ms. @internal */
+  readonly prefetchesShortJobs?: boolean | undefined;
 }
 
 export interface QueueCloseOptions {
@@ -88,11 +91,14 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#replies = new Replies(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#acknowledger = new Acknowledger(parts);
+    const prefetch =
+      options.prefetchesShortJobs === true ? new PrefetchWindow(this.#settings.maxRecords) : undefined;
     this.#fetcher = new ShareFetcher<K, V>({
       ...parts,
       acknowledger: this.#acknowledger,
       deserializers: deserializersOf(options),
-      inProgress: () => this.#inProgress,
+      inProgress: () => this.#open.size,
+      prefetch,
       forwardsJobs: options.forwardsJobs ?? false,
       onNews: () => this.#wake(),
       onError: this.#onError,
@@ -100,6 +106,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     const { maxProcessingMs = MAX_PROCESSING_MS, onLate = warnOfLateness } = options;
     this.#jobContext = {
       ...{ clock: this.#wiring.clock, acknowledger: this.#acknowledger, maxProcessingMs, onLate },
+      onResult: (job, durationMs) => {
+        this.#open.delete(job);
+        prefetch?.jobFinished(durationMs);
+      },
       onEnd: (job) => {
         this.#open.delete(job);
         this.#fetcher.jobEnded();
@@ -250,12 +260,6 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     const job = new Job<K, V>(delivered, this.#jobContext);
     this.#open.add(job);
     return job;
-  }
-
-  get #inProgress(): number {
-    let count = 0;
-    for (const { isAcknowledged } of this.#open) if (!isAcknowledged) count++;
-    return count;
   }
 
   #wake(): void {

@@ -1,9 +1,9 @@
 // Fetches records of a share group ahead of the application, with one long poll to each broker that leads assigned partitions.
 //
-// Contract: records that the application does not take within half of their lock time are returned to the group. Nothing is fetched then until the
-// application asks again.
+// Contract: records that the application does not take within half of their lock time, or with a `PrefetchWindow` within moments, are returned to
+// the group. Nothing is fetched then until the application asks again.
 import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
-import { errorFromDetail, type ShareFetchResultOutput } from '@tidemark/rpc';
+import { errorFromDetail, type ShareFetchResultOutput, type ShareStartRuleOutput } from '@tidemark/rpc';
 import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
@@ -14,6 +14,7 @@ import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import type { RecordLock } from './locked-records.ts';
 import { Delivery, type DeliveredRecord } from './delivery.ts';
+import { MAX_PREFETCH_WAIT_MS, type PrefetchWindow } from './prefetch-window.ts';
 import type { ShareCalls } from './share-calls.ts';
 import { StartReports } from './start-reports.ts';
 
@@ -29,6 +30,8 @@ export interface ShareFetcherOptions<K, V> {
   readonly inProgress: () => number;
   /** See `StartReportsOptions`. */
   readonly forwardsJobs: boolean;
+  /** Raises an exact limit while jobs are short. */
+  readonly prefetch?: PrefetchWindow | undefined;
   readonly onNews: () => void;
   /** Called once for each error of a partition that cannot be retried, and for unreadable records. */
   readonly onError: (error: TidemarkError) => void;
@@ -100,7 +103,7 @@ export class ShareFetcher<K, V> {
     const nowMs = this.#options.clock.monotonicMs();
     for (const delivery of this.#deliveries) {
       // The application has blocked the event loop, so that the timer is late.
-      if (delivery.staleAtMs <= nowMs) this.#giveBack(delivery);
+      if (delivery.staleAtMs <= nowMs) this.#releaseStale(delivery);
       if (this.#starts.isBlocked(delivery.start)) continue;
       const next = delivery.next();
       if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
@@ -135,6 +138,11 @@ export class ShareFetcher<K, V> {
     const { clock, settings } = this.#options;
     await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_ANSWER_MS);
     for (const delivery of [...this.#deliveries]) this.#giveBack(delivery);
+  }
+
+  #releaseStale(delivery: Delivery<K, V>): void {
+    this.#options.prefetch?.reset();
+    this.#giveBack(delivery);
   }
 
   #giveBack(delivery: Delivery<K, V>): void {
@@ -184,9 +192,10 @@ export class ShareFetcher<K, V> {
     { id }: Leader,
     leaderCount: number,
   ): { readonly maxRecords: number; readonly maxBytes: number } | undefined {
-    const { settings, inProgress } = this.#options;
+    const { settings, inProgress, prefetch } = this.#options;
     const { maxRecords, isExact } = settings;
-    const mostRecords = isExact ? maxRecords - inProgress() : Math.ceil(maxRecords / leaderCount);
+    const ahead = Math.ceil((prefetch?.size ?? 0) / leaderCount);
+    const mostRecords = isExact ? maxRecords - inProgress() + ahead : Math.ceil(maxRecords / leaderCount);
     const mostBytes = Math.ceil(settings.maxBytes / leaderCount);
     let records = isExact ? this.#recordCount : 0;
     let bytes = 0;
@@ -244,7 +253,7 @@ export class ShareFetcher<K, V> {
     result: ShareFetchResultOutput,
     lock: Pick<RecordLock, 'memberId' | 'lockMs' | 'lockedUntilMs'>,
   ): void {
-    const { onNews, onError, deserializers, acknowledger, settings, inProgress } = this.#options;
+    const { onNews, onError, deserializers, acknowledger } = this.#options;
     const { topic, topicId, partition, acquired, batches } = result;
     const name = partitionName(topic, partition);
     const error = errorFromDetail(result.error);
@@ -263,6 +272,7 @@ export class ShareFetcher<K, V> {
           brokerId,
           acquired: acquired.filter((range) => range.start === start),
           start,
+          staleAtMs: this.#staleAtMs(lock, start),
           batches,
           deserializers,
           onGap: (records) => void acknowledger.send(records, 'gap'),
@@ -273,16 +283,33 @@ export class ShareFetcher<K, V> {
         }),
     );
     for (const delivery of deliveries) {
-      // Another broker was faster. Other consumers get these records at once.
-      const isSurplus =
-        settings.isExact && this.#recordCount + delivery.recordCount > settings.maxRecords - inProgress();
-      if (isSurplus) this.#giveBack(delivery);
+      if (this.#isSurplus(delivery)) this.#giveBack(delivery);
       else {
         this.#deliveries.add(delivery);
         this.#timer.setAt(delivery.staleAtMs);
         onNews();
       }
     }
+  }
+
+  /** Suspects may have to wait for each other, and would only come back if they were released early. */
+  #staleAtMs(
+    { lockedUntilMs, lockMs }: Pick<RecordLock, 'lockMs' | 'lockedUntilMs'>,
+    start: ShareStartRuleOutput,
+  ): number {
+    const { prefetch, clock } = this.#options;
+    const halfMs = lockedUntilMs - lockMs / 2;
+    if (prefetch === undefined || start !== 'SHARE_START_RULE_REPORT') return halfMs;
+    return Math.min(halfMs, clock.monotonicMs() + MAX_PREFETCH_WAIT_MS);
+  }
+
+  /** Another broker was faster. Other consumers should get these records at once, unless this one finishes them within moments. */
+  #isSurplus({ recordCount }: Delivery<K, V>): boolean {
+    const { settings, inProgress, prefetch } = this.#options;
+    if (!settings.isExact) return false;
+    const free = settings.maxRecords - inProgress() - this.#recordCount;
+    const ahead = prefetch?.size ?? 0;
+    return ahead === 0 ? recordCount > free : free + ahead <= 0;
   }
 
   #tick(): void {
@@ -292,7 +319,7 @@ export class ShareFetcher<K, V> {
       else {
         // Others may have time for these records. The application may well be waiting for a job if they are blocked.
         this.#isPaused ||= !this.#starts.isBlocked(delivery.start);
-        this.#giveBack(delivery);
+        this.#releaseStale(delivery);
       }
     }
     for (const untilMs of this.#pausedUntilMs.values()) if (untilMs > nowMs) this.#timer.setAt(untilMs);
