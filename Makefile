@@ -62,9 +62,15 @@ demo: build
 demo-postgresql: build
 	node deploy/demo-postgresql/demo.js
 
-# Measures throughput and latency on this machine. KAFKA_PEER=script KAFKA_DIR=directory also measures a Kafka broker.
+# Measures streams, and job queues next to BullMQ if redis-server is installed. KAFKA_PEER=script KAFKA_DIR=directory also measures a Kafka
+# broker. ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that runs.
 bench: build
+ifneq ($(ONLY),queues)
 	node packages/bench/dist/main.js $(if $(KAFKA_PEER),--kafka-peer $(KAFKA_PEER) --kafka-dir $(KAFKA_DIR)) $(ARGS)
+endif
+ifneq ($(ONLY),streams)
+	node packages/bench/dist/queues/main.js $(if $(ONLY),$(ARGS))
+endif
 
 # How long requests take until the reply, with workers of a consumer group and of a share group. Options: ARGS="--kinds queue --rates 1000"
 bench-requests: build

@@ -10,7 +10,7 @@ import { alignedTable, count, fixed } from '../report.ts';
 import { measureInTurn, median, range } from '../rounds.ts';
 import { installBullMq } from './libraries.ts';
 import type { Load, LoadResult } from './loads.ts';
-import { QueueSystem, type FlushPolicy } from './queue-system.ts';
+import { hasRedis, QueueSystem, type FlushPolicy } from './queue-system.ts';
 
 const USAGE = `usage: node packages/bench/dist/queues/main.js [options]
 
@@ -144,6 +144,10 @@ async function memoryRow(systems: Systems, jobs: number): Promise<Row> {
 
 async function main(options: Options): Promise<void> {
   const { flushPolicies, loads, backlog } = options;
+  if (!(await hasRedis())) {
+    process.stdout.write('skipped the comparison with BullMQ: redis-server is not installed\n');
+    return;
+  }
   const folder = await mkdtemp(join(tmpdir(), 'tidemark-queues-'));
   const rows: Row[] = [['FLUSH', 'LOAD', 'UNIT', 'TIDEMARK', 'BULLMQ', 'ADVANTAGE']];
   try {

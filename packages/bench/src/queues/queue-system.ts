@@ -75,6 +75,12 @@ export class QueueSystem {
   }
 }
 
+export const hasRedis = (): Promise<boolean> =>
+  run('redis-server', ['--version'], { maxMs: 10_000 }).then(
+    () => true,
+    () => false,
+  );
+
 async function startRedis(directory: string, flush: FlushPolicy): Promise<Server> {
   const port = `${(await freePorts(1))[0]}`;
   const settings = {
@@ -90,7 +96,7 @@ async function startRedis(directory: string, flush: FlushPolicy): Promise<Server
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   const redis = spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'inherit'] });
   await new Promise<void>((resolve, reject) => {
-    redis.on('error', (cause) => reject(new Error('cannot start redis-server: install it', { cause })));
+    redis.on('error', reject);
     redis.on('exit', (code) => reject(new Error(`redis-server exited with ${code}`)));
     createInterface({ input: redis.stdout }).on('line', (line) => {
       if (line.includes('Ready to accept connections')) resolve();
