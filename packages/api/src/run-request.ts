@@ -61,7 +61,9 @@ async function answer<Context extends NodeContext>(
   const { caller } = call;
   const topicNames = topicNamesIn(() => metadata.image);
   const authorization = new Authorization({
-    ...{ authorizer, caller, topicNames },
+    authorizer,
+    caller,
+    topicNames,
     onDenied: () => {
       metrics.security.refusedCall('denied');
       onDenied(definition.name, caller);

@@ -192,7 +192,7 @@ export class ProducePath {
     const owner = this.#image().allows('scheduleOwners') ? production.principal : undefined;
     const produced: ProducedBatches | Failure = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
       ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs, owner)
-      : { ...valid, bytes };
+      : { ok: true, batches: valid.batches, bytes };
     if (!produced.ok) return reject(produced);
     const admitted = this.schedules?.admit(
       partition,

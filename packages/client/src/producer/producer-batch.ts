@@ -110,10 +110,10 @@ export class ProducerBatch implements BatchPlace {
 
   /** Builds the batch on first use. Later calls only update the producer fields and the CRC, without compressing again. */
   seal(identity: BatchIdentity, options: BuildOptions): void {
+    const { producerId, producerEpoch, baseSequence } = identity;
     if (this.#bytes === undefined) {
-      this.#bytes = this.builder.build({ ...options, ...identity });
+      this.#bytes = this.builder.build({ producerId, producerEpoch, baseSequence, ...options });
     } else if (this.#identity === undefined) {
-      const { producerId, producerEpoch, baseSequence } = identity;
       rewriteProducerState(
         this.#bytes,
         0,

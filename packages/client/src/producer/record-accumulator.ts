@@ -187,11 +187,19 @@ export class RecordAccumulator {
 
   /** Creates a batch that is not in a queue yet. Splitting a batch may briefly exceed buffer.memory. */
   newBatch(place: BatchPlace & { readonly capacityBytes: number }, recycled?: BatchBuilder): ProducerBatch {
-    const { capacityBytes } = place;
+    const { topic, partition, ordinal, span, createdAtMs, capacityBytes } = place;
     this.#usedBytes += capacityBytes;
     this.#options.metrics.bufferedBytes = this.#usedBytes;
     const builder = recycled ?? new BatchBuilder({ capacityBytes });
-    const batch = new ProducerBatch({ ...place, builder, reservedBytes: capacityBytes });
+    const batch = new ProducerBatch({
+      topic,
+      partition,
+      ordinal,
+      span,
+      createdAtMs,
+      builder,
+      reservedBytes: capacityBytes,
+    });
     this.#batches.add(batch);
     return batch;
   }
