@@ -68,7 +68,10 @@ export function bullMqQueue(address: string, name: string, folder: string): Benc
     add: (data) => queue.add('job', data),
     addMany: (data) => queue.addBulk(data.map((each) => ({ name: 'job', data: each }))),
     process: (handler, concurrency) => {
-      const handle = (job: { readonly data: JobData }): Promise<void> => Promise.resolve(handler(job.data));
+      const handle = (job: { readonly data: JobData }): Promise<void> => {
+        handler(job.data);
+        return Promise.resolve();
+      };
       workers.push(new Worker(name, handle, { connection, concurrency }));
     },
     close: async () => {
