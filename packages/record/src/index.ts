@@ -82,3 +82,4 @@ export {
 } from './xerial.ts';
 export type { HeaderRule, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 export * from './schedule-headers.ts';
+export * from './job-headers.ts';

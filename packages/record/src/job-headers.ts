@@ -1,0 +1,25 @@
+// The headers that identify a job of a queue. Their values are text, because every client can write that.
+
+import { encodeUtf8 } from '@tidemark/core';
+
+/** A broker drops a record whose ID is taken in its topic. If a record has several, the last one counts. */
+export const JOB_ID_HEADER = 'tidemark.job.id';
+/** The principal that has added a job with an ID. The broker appends it, unless the client is anonymous. */
+export const JOB_OWNER_HEADER = 'tidemark.job.owner';
+
+/** In UTF-8. */
+export const MAX_JOB_ID_BYTES = 256;
+
+/** Why `id` is not a job ID, as the end of a sentence. Undefined if it is valid. */
+export function jobIdFault(id: string): string | undefined {
+  // A character has at most 3 bytes for each of its code units.
+  const sizeBytes = 3 * id.length <= MAX_JOB_ID_BYTES ? id.length : encodeUtf8(id).length;
+  if (sizeBytes === 0) return `is empty, but must have 1 to ${MAX_JOB_ID_BYTES} bytes`;
+  if (sizeBytes > MAX_JOB_ID_BYTES) {
+    return `has ${sizeBytes} bytes, above the maximum of ${MAX_JOB_ID_BYTES}: use a hash of it`;
+  }
+  // Different invalid values would become the same text.
+  return /[\uFFFD\p{Surrogate}]/u.test(id)
+    ? 'is not valid Unicode text: encode binary IDs as hex'
+    : undefined;
+}
