@@ -19,6 +19,7 @@ export { connect } from './connect/connect.ts';
 export type { ConnectOptions, Tidemark } from './connect/connect.ts';
 export type { FormatOptions } from './connect/data-format.ts';
 export type { Duration } from './connect/duration.ts';
+export type { JobInfo } from './connect/job-info.ts';
 export { HandlerError } from './connect/job-results.ts';
 export type {
   AddOptions,
@@ -117,6 +118,7 @@ export type {
 } from './admin/group-types.ts';
 export type * from './admin/quorum-types.ts';
 export type { FoundRecord, FoundRecords, RecordSearchOptions } from './admin/record-search.ts';
+export type { JobCounts, JobLocation, JobRecord, JobState, JobWorker, StoredJob } from './admin/job-types.ts';
 export type { RecordReference, ShareRecordInfo, ShareRecordState } from './admin/share-records.ts';
 export type {
   TransactionFilter,

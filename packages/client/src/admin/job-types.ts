@@ -1,0 +1,57 @@
+// Types of `Admin.jobs`.
+import type { RecordHeader } from '@tidemark/record';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+
+/**
+ * - `waiting`: no attempt has counted yet. Includes jobs that wait for an earlier one with the same key.
+ * - `delayed`: added with a delay, and not due yet. A cron schedule is not a job until it is due.
+ * - `active`: locked by a worker.
+ * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
+ * - `dead`: given up, and neither resent nor discarded.
+ */
+export type JobState = 'waiting' | 'delayed' | 'active' | 'retrying' | 'dead';
+
+export interface JobCounts extends Readonly<Record<JobState, number>> {
+  /** Only present if `waiting` or `dead` may be too high, for example while a new leader is still counting a large backlog. */
+  readonly isUpperBound?: true;
+}
+
+export interface JobWorker {
+  /** As in `tidemark group describe`. */
+  readonly memberId: string;
+  /** `client.id`. Undefined if the worker has left the group. */
+  readonly clientId: string | undefined;
+  /** The address from which it connects. Undefined if the worker has left the group. */
+  readonly host: string | undefined;
+}
+
+export interface JobLocation extends TopicPartition {
+  readonly topicId: string;
+  readonly offset: number;
+}
+
+export interface JobRecord extends JobLocation {
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly RecordHeader[];
+}
+
+/** A job as the brokers know it, with its data as bytes. */
+export interface StoredJob {
+  /** Undefined if the job was added without an ID. */
+  readonly id: string | undefined;
+  readonly state: JobState;
+  readonly key: string | undefined;
+  /** The number of attempts so far, including a running one. */
+  readonly attempts: number;
+  /** The worker that has an active job, or that had a retrying one last. */
+  readonly worker: JobWorker | undefined;
+  /** Why the last attempt has failed. For a job that is not dead, it is undefined after its partition has got a new leader. */
+  readonly lastError: string | undefined;
+  /** The time since the job was added or became due. For a dead job, the time since it was given up. 0 for a delayed one. */
+  readonly ageMs: number;
+  /** When a delayed job is due, or the backoff of a retrying one ends. */
+  readonly dueAt: Date | undefined;
+  /** For a dead job, its record in the dead-letter topic. */
+  readonly record: JobRecord;
+}
