@@ -7,6 +7,7 @@ import type {
   DiskStatus,
   GroupCoordinator,
   HangingTransactions,
+  JobParts,
   MetadataNode,
   InternalProducer,
   InternalTopic,
@@ -70,6 +71,7 @@ export interface BrokerContext extends NodeContext {
   readonly transactionGate: CoordinatorGate;
   readonly hangingTransactions: HangingTransactions;
   readonly transactionsTopic: InternalTopic;
+  readonly jobs: JobParts;
   readonly recordSearch: RecordSearch;
   readonly fetchReaders: FetchReaders;
   readonly sharePartitions: SharePartitions;

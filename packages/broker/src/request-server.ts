@@ -108,6 +108,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     ...{ sharePartitions, shareMembers, shareStates, recordSearch },
     internalProducer,
     fetchReaders: new FetchReaders(clock),
+    jobs: broker.jobs,
     ...{ schedules, scheduleCoordinator, scheduleForwarder },
   };
 }

@@ -90,4 +90,50 @@ describe('the owner of a dead-letter topic', function () {
     await reject();
     expect(await outcome()).to.include('producer_byte_rate');
   });
+
+  it('shows and closes dead letters only with the matching permissions, and reports jobs as metrics', async () => {
+    const bob = await secured.as('bob');
+    const allow = (...args: Parameters<typeof acl>) =>
+      secured.allow({ ...acl(...args), principal: 'User:bob' });
+    const letters = { groupId, topic: 'dead', partition: 0, sourceTopic: 'jobs' };
+    const close = (resend: boolean) =>
+      bob.call(logService.CloseDeadLetters, { ...letters, offsets: [0], resend, requestId: `${resend}` });
+    const errors = async (): Promise<readonly (string | undefined)[]> => {
+      const responses = await Promise.all([
+        bob.call(logService.CountJobs, { groupId, ...jobs }),
+        bob.call(logService.ListJobs, { groupId, ...jobs, maxCount: 1 }),
+        bob.call(logService.ListDeadLetters, { ...letters, maxCount: 1, includeContent: true }),
+        close(true),
+        close(false),
+      ]);
+      return responses.map(({ error }) => error?.message.replace('User:bob may not ', ''));
+    };
+    await allow('read', 'group', groupId);
+    for (const topic of ['jobs', 'dead']) await allow('describe', 'topic', topic);
+    expect(await errors()).to.deep.equal([
+      undefined,
+      'read topic jobs',
+      'read topic dead',
+      'read topic dead',
+      'delete topic dead',
+    ]);
+    for (const topic of ['jobs', 'dead']) await allow('read', 'topic', topic);
+    expect(await errors()).to.deep.equal([
+      undefined,
+      undefined,
+      undefined,
+      'write to topic jobs',
+      'delete topic dead',
+    ]);
+    await allow('write', 'topic', 'jobs');
+    expect((await close(true)).closedOffsets).to.deep.equal([0]);
+
+    await eventually(async () => {
+      const page = await (await fetch(`http://127.0.0.1:${secured.port('HTTP')}/metrics`)).text();
+      const hasAge = /^tidemark_queue_oldest_waiting_job_age_seconds\{group="workers"\} [\d.]*[1-9]/m.test(
+        page,
+      );
+      return hasAge && page.includes('tidemark_queue_jobs{group="workers",state="waiting"} 1\n');
+    });
+  });
 });

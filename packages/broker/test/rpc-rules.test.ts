@@ -156,6 +156,15 @@ const cases: Readonly<Record<string, Case>> = {
     group('describe'),
     GROUP,
   ),
+  'LogService/CountJobs': on(logService.CountJobs, { groupId: 'payers' }, group('describe'), GROUP),
+  'LogService/ListJobs': on(logService.ListJobs, { groupId: 'payers' }, group('describe'), GROUP),
+  'LogService/ListDeadLetters': on(
+    logService.ListDeadLetters,
+    { groupId: 'payers' },
+    group('describe'),
+    GROUP,
+  ),
+  'LogService/CloseDeadLetters': on(logService.CloseDeadLetters, { groupId: 'payers' }, group('read'), GROUP),
   'LogService/ShareRedeliver': on(logService.ShareRedeliver, { groupId: 'payers' }, group('read'), GROUP),
   'ClusterService/GetMetadata': on(
     clusterService.GetMetadata,

@@ -24,6 +24,8 @@ export const formatLevels = {
   deletedTopics: 2,
   /** The request with which followers get the retention floors of their leader. */
   retentionFloors: 2,
+  /** The control records that close dead letters, and the request that counts the scheduled records of a partition. */
+  jobStates: 2,
   /** Recurring records with five cron fields. A coordinator at level 1 would remove them after their first delivery. */
   unixCron: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */

@@ -3,6 +3,8 @@ export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords, StartRu
 export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './inspection.ts';
+export { JobStates, type JobDescription, type JobState } from './job-states.ts';
+export { OpenDeadLetters, sourceKey } from './open-dead-letters.ts';
 export type { KeyedRecords } from './key-order.ts';
 export type { PrioritizedRecords } from './prioritized-records.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';

@@ -189,6 +189,18 @@ export class RecordStates {
     return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
   }
 
+  /** The runs from `first` on. `isSparse`: may leave out records without a count or a hold, which is faster. The states must not change meanwhile. */
+  *runsFrom(first: number, isSparse: boolean): Generator<Run> {
+    for (let at = Math.max(first, this.#start); at < this.#end;) {
+      if (isSparse && this.#block(at).delivered === 0) at = (blockOf(at) + 1) * BLOCK;
+      else {
+        const run = this.runAt(at, this.#end - 1);
+        at = run.last + 1;
+        yield run;
+      }
+    }
+  }
+
   /** Changes all records of a run that `runAt` has returned, or of a part of it. */
   change(run: Run, state: RecordState, count: number, hold = 0, marks = run.marks): void {
     const { first, last, state: before } = run;

@@ -25,6 +25,8 @@ import {
 import { ChangedRecords } from './changed-records.ts';
 import { describeRecord, type RecordDescription } from './record-description.ts';
 import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
+import { JobStates } from './job-states.ts';
+import { LastErrors } from './last-errors.ts';
 import type { DeathCause, ShareState, ShareStateChange, StoredHold } from './state/share-state.ts';
 
 export interface SharePartitionSettings {
@@ -74,7 +76,11 @@ export type Departure = 'lost' | 'closed';
 /** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
 const FRONT_RECORDS = 1_024;
 
+const LOCK_LOST = 'the lock has expired, or the worker has left the group';
+
 export class SharePartition {
+  readonly jobs: JobStates;
+  readonly #errors: LastErrors;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
   readonly #holds = new Holds();
@@ -89,6 +95,8 @@ export class SharePartition {
   constructor(state: ShareState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
+    this.#errors = new LastErrors(this.#states);
+    this.jobs = new JobStates(this.#states, this.#holds, this.#errors);
     this.#inspection = new Inspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#holds, this.#inspection);
     for (const batch of state.batches) this.#restore(batch, time);
@@ -132,6 +140,11 @@ export class SharePartition {
    */
   get needsPriorities(): boolean {
     return !this.#inspection.joined.isEmpty;
+  }
+
+  /** False while finished records, or offsets without a record, can look available before `endOffset`. Inspecting them changes that. */
+  get isInspected(): boolean {
+    return Math.max(this.#inspection.endOffset, this.#states.start) >= this.#states.end;
   }
 
   /** Number of records that were given up without a dead letter. */
@@ -495,12 +508,13 @@ export class SharePartition {
   }
 
   /** The deadline of a hold has passed, or its member has gone. */
-  #end({ id, ranges }: Hold, departure: Departure): void {
+  #end({ id, member, ranges }: Hold, departure: Departure): void {
     for (let at = 0; at < ranges.length; at += 2) {
       this.#eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
         const isLost = run.state === ACQUIRED && departure === 'lost';
         const count = isLost && (run.marks & UNSTARTED) !== 0 ? run.count - 1 : run.count;
+        if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
         if (count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted');
         else this.#move(run, AVAILABLE, count, 0, isLost ? SUSPECT : run.marks & SUSPECT);
         // Otherwise, the next leader would keep the lock.
@@ -510,6 +524,7 @@ export class SharePartition {
   }
 
   #fail(run: Run, delayMs: number, nowMs: number, reason: string | undefined): void {
+    this.#errors.set(run, this.#holds.get(run.hold).member, reason);
     if (run.count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted', reason);
     else if (delayMs <= 0) {
       this.#move(run, AVAILABLE, run.count);

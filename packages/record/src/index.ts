@@ -68,6 +68,11 @@ export {
   type EndTxnMarker,
 } from './control-record.ts';
 export { crc32c } from './crc32c.ts';
+export {
+  DEAD_LETTER_HEADER_PREFIX,
+  readDeadLetterHeaders,
+  type DeadLetterHeaders,
+} from './dead-letter-headers.ts';
 export { murmur2 } from './murmur2.ts';
 export { RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
 export { MIN_RECORD_BYTES } from './record-frame.ts';

@@ -39,6 +39,8 @@ export type { ReplicationSettings } from './replica/replication-settings.ts';
 export * from './coordinator/index.ts';
 export * from './group/index.ts';
 export * from './transaction/index.ts';
+export * from './jobs/index.ts';
+export type { JobParts } from './node/job-parts.ts';
 export * from './queue/index.ts';
 export * from './schedule/index.ts';
 export { RecordSearch, type RecordSearchOptions, type RecordSearchRequest } from './search/record-search.ts';

@@ -8,6 +8,7 @@ import {
   partitionName,
   type Failure,
   type Offset,
+  type ProducerEpoch,
   type ProducerId,
 } from '@tidemark/core';
 import type { Shard, ShardOutput, ShardTime } from '@tidemark/core';
@@ -185,6 +186,21 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
       listed.push(record);
     }
     return listed;
+  }
+
+  /**
+   * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Those that the log of the topic
+   * has from this sequence on are delivered.
+   */
+  count(destination: Destination): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
+    const { waiting, progress } = this.#state.of(destination);
+    const { producerEpoch, nextSequence, delivering, recurring } = progress;
+    const inDelivery = recurring === undefined ? delivering.length : 0;
+    return {
+      count: waiting.size + inDelivery,
+      producerEpoch,
+      sequence: sequenceAfter(nextSequence, -inDelivery),
+    };
   }
 
   listRecurring(destination: Destination): readonly RecurringRecord[] {

@@ -4,6 +4,7 @@ import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import type { AddGauge } from './gauge.ts';
 
 const STATES = ['available', 'locked', 'waiting', 'blocked', 'dead'] as const;
+const JOB_STATES = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const;
 
 export function addShareGauges(add: AddGauge, context: NodeContext): void {
   if (!isBrokerContext(context)) return;
@@ -33,6 +34,25 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
       }
       return [...series.values()];
     },
+  );
+  add(
+    'tidemark_queue_jobs',
+    'Number of jobs of a share group in the partitions that this broker leads: waiting, delayed, active, retrying, or dead and neither resent nor discarded. While a new leader still reads a large backlog, waiting and dead can be too high.',
+    ['group', 'state'],
+    async () =>
+      [...(await context.jobs.metrics.byGroup())].flatMap(([group, jobs]) =>
+        JOB_STATES.map((state) => ({ labels: { group, state }, value: jobs[state] })),
+      ),
+  );
+  add(
+    'tidemark_queue_oldest_waiting_job_age_seconds',
+    'Age of the oldest job of a share group that waits for its first attempt, in the partitions that this broker leads. 0 if none waits.',
+    ['group'],
+    async () =>
+      [...(await context.jobs.metrics.byGroup())].map(([group, { oldestWaitingMs }]) => ({
+        labels: { group },
+        value: Math.max(0, context.clock.wallMs() - oldestWaitingMs) / 1_000,
+      })),
   );
   const byGroup = (count: Parameters<typeof sharePartitions.countsByGroup>[0]) => () =>
     [...sharePartitions.countsByGroup(count)].map(([group, value]) => ({ labels: { group }, value }));

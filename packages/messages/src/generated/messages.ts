@@ -303,6 +303,44 @@ export interface CancelScheduledRecordsResponseOutput {
   'results': (ScheduleChangeOutput)[];
 }
 
+export interface CloseDeadLettersRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'sourceTopic'?: (string);
+  'offsets'?: (number)[];
+  'resend'?: (boolean);
+  'requestId'?: (string);
+}
+
+export interface CloseDeadLettersRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'sourceTopic': (string);
+  'offsets': (number)[];
+  'resend': (boolean);
+  'requestId': (string);
+}
+
+export interface CloseDeadLettersResponse {
+  'error'?: (ErrorDetail | null);
+  'closedOffsets'?: (number)[];
+  'rejection'?: (ErrorDetail | null);
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface CloseDeadLettersResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'closedOffsets': (number)[];
+  'rejection': (ErrorDetailOutput | null);
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
 export interface ClusterNode {
   'id'?: (number);
   'roles'?: (NodeRole)[];
@@ -645,6 +683,44 @@ export interface CoordinatorOutput {
   'nodeId': (number);
   'host': (string);
   'port': (number);
+}
+
+export interface CountJobsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+}
+
+export interface CountJobsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+}
+
+export interface CountJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'waiting'?: (number);
+  'delayed'?: (number);
+  'active'?: (number);
+  'retrying'?: (number);
+  'dead'?: (number);
+  'isUpperBound'?: (boolean);
+  'oldestWaitingTimestampMs'?: (number);
+  '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
+}
+
+export interface CountJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'waiting': (number);
+  'delayed': (number);
+  'active': (number);
+  'retrying': (number);
+  'dead': (number);
+  'isUpperBound': (boolean);
+  'oldestWaitingTimestampMs'?: (number);
+  '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
 export interface CreateAclResult {
@@ -1987,6 +2063,28 @@ export type IsolationLevel =
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
 
+export const JobState = {
+  JOB_STATE_UNSPECIFIED: 'JOB_STATE_UNSPECIFIED',
+  JOB_STATE_WAITING: 'JOB_STATE_WAITING',
+  JOB_STATE_ACTIVE: 'JOB_STATE_ACTIVE',
+  JOB_STATE_RETRYING: 'JOB_STATE_RETRYING',
+  JOB_STATE_DEAD: 'JOB_STATE_DEAD',
+} as const;
+
+export type JobState =
+  | 'JOB_STATE_UNSPECIFIED'
+  | 0
+  | 'JOB_STATE_WAITING'
+  | 1
+  | 'JOB_STATE_ACTIVE'
+  | 2
+  | 'JOB_STATE_RETRYING'
+  | 3
+  | 'JOB_STATE_DEAD'
+  | 4
+
+export type JobStateOutput = typeof JobState[keyof typeof JobState]
+
 export interface JoinGroupRequest {
   'groupId'?: (string);
   'memberId'?: (string);
@@ -2123,6 +2221,48 @@ export interface LeftMemberOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface ListDeadLettersRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'sourceTopic'?: (string);
+  'fromOffset'?: (number);
+  'maxCount'?: (number);
+  'includeContent'?: (boolean);
+}
+
+export interface ListDeadLettersRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'sourceTopic': (string);
+  'fromOffset': (number);
+  'maxCount': (number);
+  'includeContent': (boolean);
+}
+
+export interface ListDeadLettersResponse {
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'openCount'?: (number);
+  'isUpperBound'?: (boolean);
+  'endOffset'?: (number);
+  'offsets'?: (number)[];
+  'records'?: (FetchedRecord)[];
+}
+
+export interface ListDeadLettersResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'openCount': (number);
+  'isUpperBound': (boolean);
+  'endOffset': (number);
+  'offsets': (number)[];
+  'records': (FetchedRecordOutput)[];
+}
+
 export interface ListGroupsRequest {
   'states'?: (string)[];
 }
@@ -2139,6 +2279,46 @@ export interface ListGroupsResponse {
 export interface ListGroupsResponseOutput {
   'error': (ErrorDetailOutput | null);
   'groups': (ListedGroupOutput)[];
+}
+
+export interface ListJobsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'state'?: (JobState);
+  'fromOffset'?: (number);
+  'endOffset'?: (number);
+  'maxCount'?: (number);
+  '_endOffset'?: "endOffset";
+}
+
+export interface ListJobsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'state': (JobStateOutput);
+  'fromOffset': (number);
+  'endOffset'?: (number);
+  'maxCount': (number);
+  '_endOffset'?: "endOffset";
+}
+
+export interface ListJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'jobs'?: (ListedJob)[];
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface ListJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'jobs': (ListedJobOutput)[];
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
 }
 
 export interface ListOffsetsPartition {
@@ -2289,6 +2469,26 @@ export interface ListedGroupOutput {
   'protocolType': (string);
   'state': (string);
   'type': (string);
+}
+
+export interface ListedJob {
+  'record'?: (FetchedRecord | null);
+  'state'?: (JobState);
+  'deliveryCount'?: (number);
+  'memberId'?: (string);
+  'remainingMs'?: (number);
+  'lastError'?: (string);
+  '_remainingMs'?: "remainingMs";
+}
+
+export interface ListedJobOutput {
+  'record': (FetchedRecordOutput | null);
+  'state': (JobStateOutput);
+  'deliveryCount': (number);
+  'memberId': (string);
+  'remainingMs'?: (number);
+  'lastError': (string);
+  '_remainingMs'?: "remainingMs";
 }
 
 export interface ListedTransaction {

@@ -33,6 +33,7 @@ import {
   type ShareParts,
   type TransactionParts,
 } from './broker-parts.ts';
+import { jobParts, type JobParts } from './job-parts.ts';
 import { DirectoryLevel } from './directory-level.ts';
 import { CatchUp } from './catch-up.ts';
 import { DiskHealth } from './disk-health.ts';
@@ -43,6 +44,7 @@ import { openMetadata } from './open-metadata.ts';
 
 /** The parts that only nodes with the broker role have. */
 export interface OpenBroker extends TransactionParts, ShareParts, ScheduleParts {
+  readonly jobs: JobParts;
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIds;
   readonly internalProducer: InternalProducer;
@@ -159,6 +161,16 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     internalProducer,
   });
   parts.schedules = schedules;
+  const jobs = jobParts(ports, {
+    self,
+    metadata,
+    replicas,
+    producerIds,
+    internalProducer,
+    ...shares,
+    ...schedules,
+  });
+  parts.jobs = jobs;
   observer.onBroker?.(replicas, groups);
   observer.onStage?.('opening the partitions');
   await replicas.start();
@@ -175,6 +187,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
       ...{ replicas, producerIds, groups, offsetsTopic, lifecycle, epoch },
       ...{ ...transactions, transactionsTopic, ...shares, ...schedules },
       internalProducer,
+      jobs,
     },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };
@@ -215,6 +228,7 @@ async function shutDown(
   clients.stop();
   // Members waiting for a rebalance can wait longer than the grace period, so their calls are ended first.
   await groups?.close();
+  parts.jobs?.deadLetters.close();
   await closeTransactions(transactions);
   await closeShares(shares);
   await closeSchedules(schedules);
@@ -262,6 +276,7 @@ class NodeParts {
   transactions: TransactionParts | undefined;
   shares: ShareParts | undefined;
   schedules: ScheduleParts | undefined;
+  jobs: JobParts | undefined;
 
   constructor(diskHealth: DiskHealth) {
     this.diskHealth = diskHealth;
@@ -281,6 +296,7 @@ class NodeParts {
     this.fullDisk?.close();
     this.lifecycle?.close();
     await this.groups?.close();
+    this.jobs?.deadLetters.close();
     await closeTransactions(this.transactions);
     await closeShares(this.shares);
     await closeSchedules(this.schedules);

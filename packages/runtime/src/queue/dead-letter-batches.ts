@@ -5,6 +5,7 @@ import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '
 import type { DeadLetter, DeathCause } from '@tidemark/queue';
 import {
   BatchBuilder,
+  DEAD_LETTER_HEADER_PREFIX as PREFIX,
   DELAY_HEADER,
   DELAY_LEVEL_HEADER,
   DELIVER_AT_HEADER,
@@ -29,7 +30,6 @@ export interface RecordCopy {
   readonly addedBytes: number;
 }
 
-const PREFIX = '__dlq.errors.';
 /** They get another name, so that a dead letter does not expire, and is not delayed when it is sent again. */
 const TIME_HEADERS: ReadonlySet<string> = new Set([
   EXPIRATION_HEADER,

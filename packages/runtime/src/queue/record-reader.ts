@@ -75,6 +75,11 @@ export class RecordReader {
     return this.#inspectWhile(isNeeded, records, maxBytes);
   }
 
+  /** After a change of the leader or the settings, the records that the group has read before. */
+  inspectAgain(records: SharePartition, maxBytes: number): Promise<void> {
+    return this.#inspectWhile(() => !records.isInspected, records, maxBytes);
+  }
+
   async #inspectWhile(isNeeded: () => boolean, records: SharePartition, maxBytes: number): Promise<void> {
     const { partition, clock } = this.#options;
     const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;

@@ -87,6 +87,14 @@ export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
   readonly pausedDeadLetters: PausedDeadLetters | undefined;
 }
 
+/** The current state, for counts and lists of jobs. The caller must not change it. */
+export interface ObservedRecords {
+  readonly ok: true;
+  readonly records: Pick<SharePartition, 'isInspected' | 'jobs'>;
+  readonly settings: ShareGroupSettings;
+  readonly hasPausedDeadLetters: boolean;
+}
+
 /** Records for a member, with the batches that contain them. */
 export interface Delivery {
   readonly acquired: readonly AcquiredRange[];
@@ -260,7 +268,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#isActivating) return;
     this.#isActivating = true;
     await this.#loaded;
-    while (this.#ended === undefined && (await this.#inTurn(() => this.#findExpiring())))
+    while (this.#ended === undefined && (await this.#inTurn(() => this.#inspect('findExpiring'))))
       await this.#pauses.wait(1);
     this.#isActivating = false;
   }
@@ -278,6 +286,26 @@ export class SharePartitionLeader implements PartitionWatcher {
       pausedDeadLetters,
       remainingMs: Math.max(0, deadlineMs - this.#time.nowMs),
     };
+  }
+
+  /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
+  async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
+    const { clock } = this.#options;
+    const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
+    const failed = await this.#inTime((resolve) => void checked.then(resolve));
+    if (failed !== undefined) return failed;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    while (!records.isInspected && clock.monotonicMs() < deadlineMs && this.#ended === undefined) {
+      if (!(await this.#inTurn(() => this.#inspect('inspectAgain')))) break;
+      await this.#pauses.wait(1);
+    }
+    // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
+    for (let waits = 0; waits < 10 && records.status.dead > 0 && !this.pausedDeadLetters; waits++) {
+      await this.#pauses.wait(10);
+    }
+    const hasPausedDeadLetters = this.pausedDeadLetters !== undefined;
+    return this.ended ?? { ok: true, records, settings: this.#groupSettings, hasPausedDeadLetters };
   }
 
   /** The member has not received these records. */
@@ -435,11 +463,11 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** Returns false if there is nothing to inspect at the moment. */
-  async #findExpiring(): Promise<boolean> {
+  async #inspect(step: 'findExpiring' | 'inspectAgain'): Promise<boolean> {
     const records = this.#records!;
     records.settings = this.#settings;
     const before = records.inspectFrom;
-    await this.#reader.findExpiring(records, READ_BYTES);
+    await this.#reader[step](records, READ_BYTES);
     if (records.inspectFrom === before) return false;
     records.tick(this.#time);
     this.#unlocked();

@@ -13,7 +13,11 @@ import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
-import { SharePartitionLeader, type DescribedRecord } from './share-partition-leader.ts';
+import {
+  SharePartitionLeader,
+  type DescribedRecord,
+  type ObservedRecords,
+} from './share-partition-leader.ts';
 import { settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
@@ -157,6 +161,26 @@ export class SharePartitions implements LeadershipListener {
     if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
     const leader = this.find(groupId, address);
     return isFailure(leader) ? leader : leader.describe(offset);
+  }
+
+  /** See `SharePartitionLeader.observe`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async observe(
+    groupId: string,
+    address: PartitionAddress,
+    deadlineMs: number,
+  ): Promise<ObservedRecords | Failure> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    return isFailure(leader) ? leader : leader.observe(deadlineMs);
+  }
+
+  /** The share partitions whose state is in memory. */
+  *served(): Generator<{ readonly groupId: string; readonly address: PartitionAddress }> {
+    for (const [{ topic, topicId, index }, { groups }] of this.#led) {
+      for (const [groupId, { status }] of groups) {
+        if (status !== undefined) yield { groupId, address: { topic, topicId, partition: index } };
+      }
+    }
   }
 
   /** How long records stay locked for the member that has received them, in ms. */

@@ -8,6 +8,7 @@ import {
   type ErrorName,
   type Failure,
   type Offset,
+  type ProducerId,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import { checkExpiration } from '@tidemark/record';
@@ -165,6 +166,8 @@ const answers: {
     const payload = await served.payloadOf(waiting);
     return isFailure(payload) ? payload : { isWaiting: true, dueMs: waiting.dueMs, payload };
   },
+  count: ({ shard }, { destination }) =>
+    Promise.resolve({ ...shard!.count(destination), producerId: shard!.producerId ?? (-1 as ProducerId) }),
   cancel: (served, request) => ask<'cancel'>(served, { type: 'cancel', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);

@@ -16,6 +16,7 @@ import {
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
+  type ProducerId,
   type TimestampMs,
   type TopicId,
   type TypeOf,
@@ -72,6 +73,16 @@ const codecs = {
     request: struct({ destination, offset }),
     answer: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
   },
+  /** See `ScheduleShard.count`. Only with the format `jobStates`. */
+  count: {
+    request: struct({ destination }),
+    answer: struct({
+      count,
+      producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER - 1, -1),
+      producerEpoch: count,
+      sequence: count,
+    }),
+  },
   cancel: { request: struct({ destination, offset, requester }), answer: struct({ result: text }) },
   reschedule: {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
@@ -114,6 +125,7 @@ const calls: readonly ScheduleCall[] = [
   'listRecurring',
   'repeat',
   'cancelRecurring',
+  'count',
 ];
 
 /** A request with its type. */

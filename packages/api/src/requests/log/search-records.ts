@@ -81,7 +81,7 @@ function accepted(
 }
 
 /** Without the key or value if it is null. */
-function wireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
+export function wireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
   return {
     ...{ offset, timestampMs },
     ...(key === null ? {} : { key }),

@@ -50,7 +50,10 @@ export const shareRedeliver = defineRequest({
 });
 
 /** UNKNOWN_TOPIC_ID would make the client retry until its timeout. */
-function formerTopic({ metadata }: BrokerContext, { topic, topicId }: PartitionAddress): Failure | undefined {
+export function formerTopic(
+  { metadata }: BrokerContext,
+  { topic, topicId }: PartitionAddress,
+): Failure | undefined {
   const currentId = topic === undefined ? undefined : metadata.image.topicByName(topic)?.id;
   if (topicId === undefined || currentId === undefined || currentId === topicId) return undefined;
   const message = `the records are in the topic with the ID ${topicId}, but ${topic} has the ID ${currentId}: it was deleted and created again`;

@@ -2,6 +2,10 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { CloseDeadLettersRequest as _tidemark_v1_CloseDeadLettersRequest, CloseDeadLettersRequestOutput as _tidemark_v1_CloseDeadLettersRequestOutput } from '@tidemark/messages';
+import type { CloseDeadLettersResponse as _tidemark_v1_CloseDeadLettersResponse, CloseDeadLettersResponseOutput as _tidemark_v1_CloseDeadLettersResponseOutput } from '@tidemark/messages';
+import type { CountJobsRequest as _tidemark_v1_CountJobsRequest, CountJobsRequestOutput as _tidemark_v1_CountJobsRequestOutput } from '@tidemark/messages';
+import type { CountJobsResponse as _tidemark_v1_CountJobsResponse, CountJobsResponseOutput as _tidemark_v1_CountJobsResponseOutput } from '@tidemark/messages';
 import type { DeleteRecordsRequest as _tidemark_v1_DeleteRecordsRequest, DeleteRecordsRequestOutput as _tidemark_v1_DeleteRecordsRequestOutput } from '@tidemark/messages';
 import type { DeleteRecordsResponse as _tidemark_v1_DeleteRecordsResponse, DeleteRecordsResponseOutput as _tidemark_v1_DeleteRecordsResponseOutput } from '@tidemark/messages';
 import type { DescribeReadersRequest as _tidemark_v1_DescribeReadersRequest, DescribeReadersRequestOutput as _tidemark_v1_DescribeReadersRequestOutput } from '@tidemark/messages';
@@ -12,6 +16,10 @@ import type { FetchStreamRequest as _tidemark_v1_FetchStreamRequest, FetchStream
 import type { FetchStreamResponse as _tidemark_v1_FetchStreamResponse, FetchStreamResponseOutput as _tidemark_v1_FetchStreamResponseOutput } from '@tidemark/messages';
 import type { InitProducerIdRequest as _tidemark_v1_InitProducerIdRequest, InitProducerIdRequestOutput as _tidemark_v1_InitProducerIdRequestOutput } from '@tidemark/messages';
 import type { InitProducerIdResponse as _tidemark_v1_InitProducerIdResponse, InitProducerIdResponseOutput as _tidemark_v1_InitProducerIdResponseOutput } from '@tidemark/messages';
+import type { ListDeadLettersRequest as _tidemark_v1_ListDeadLettersRequest, ListDeadLettersRequestOutput as _tidemark_v1_ListDeadLettersRequestOutput } from '@tidemark/messages';
+import type { ListDeadLettersResponse as _tidemark_v1_ListDeadLettersResponse, ListDeadLettersResponseOutput as _tidemark_v1_ListDeadLettersResponseOutput } from '@tidemark/messages';
+import type { ListJobsRequest as _tidemark_v1_ListJobsRequest, ListJobsRequestOutput as _tidemark_v1_ListJobsRequestOutput } from '@tidemark/messages';
+import type { ListJobsResponse as _tidemark_v1_ListJobsResponse, ListJobsResponseOutput as _tidemark_v1_ListJobsResponseOutput } from '@tidemark/messages';
 import type { ListOffsetsRequest as _tidemark_v1_ListOffsetsRequest, ListOffsetsRequestOutput as _tidemark_v1_ListOffsetsRequestOutput } from '@tidemark/messages';
 import type { ListOffsetsResponse as _tidemark_v1_ListOffsetsResponse, ListOffsetsResponseOutput as _tidemark_v1_ListOffsetsResponseOutput } from '@tidemark/messages';
 import type { OffsetForLeaderEpochRequest as _tidemark_v1_OffsetForLeaderEpochRequest, OffsetForLeaderEpochRequestOutput as _tidemark_v1_OffsetForLeaderEpochRequestOutput } from '@tidemark/messages';
@@ -34,6 +42,10 @@ import type { ShareStreamRequest as _tidemark_v1_ShareStreamRequest, ShareStream
 import type { ShareStreamResponse as _tidemark_v1_ShareStreamResponse, ShareStreamResponseOutput as _tidemark_v1_ShareStreamResponseOutput } from '@tidemark/messages';
 
 export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
+  CloseDeadLetters: grpc.handleUnaryCall<_tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponse>;
+  
+  CountJobs: grpc.handleUnaryCall<_tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponse>;
+  
   DeleteRecords: grpc.handleUnaryCall<_tidemark_v1_DeleteRecordsRequestOutput, _tidemark_v1_DeleteRecordsResponse>;
   
   DescribeReaders: grpc.handleUnaryCall<_tidemark_v1_DescribeReadersRequestOutput, _tidemark_v1_DescribeReadersResponse>;
@@ -43,6 +55,10 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   FetchStream: grpc.handleBidiStreamingCall<_tidemark_v1_FetchStreamRequestOutput, _tidemark_v1_FetchStreamResponse>;
   
   InitProducerId: grpc.handleUnaryCall<_tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponse>;
+  
+  ListDeadLetters: grpc.handleUnaryCall<_tidemark_v1_ListDeadLettersRequestOutput, _tidemark_v1_ListDeadLettersResponse>;
+  
+  ListJobs: grpc.handleUnaryCall<_tidemark_v1_ListJobsRequestOutput, _tidemark_v1_ListJobsResponse>;
   
   ListOffsets: grpc.handleUnaryCall<_tidemark_v1_ListOffsetsRequestOutput, _tidemark_v1_ListOffsetsResponse>;
   
@@ -67,11 +83,15 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface LogServiceDefinition extends grpc.ServiceDefinition {
+  CloseDeadLetters: MethodDefinition<_tidemark_v1_CloseDeadLettersRequest, _tidemark_v1_CloseDeadLettersResponse, _tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponseOutput>
+  CountJobs: MethodDefinition<_tidemark_v1_CountJobsRequest, _tidemark_v1_CountJobsResponse, _tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponseOutput>
   DeleteRecords: MethodDefinition<_tidemark_v1_DeleteRecordsRequest, _tidemark_v1_DeleteRecordsResponse, _tidemark_v1_DeleteRecordsRequestOutput, _tidemark_v1_DeleteRecordsResponseOutput>
   DescribeReaders: MethodDefinition<_tidemark_v1_DescribeReadersRequest, _tidemark_v1_DescribeReadersResponse, _tidemark_v1_DescribeReadersRequestOutput, _tidemark_v1_DescribeReadersResponseOutput>
   Fetch: MethodDefinition<_tidemark_v1_FetchRequest, _tidemark_v1_FetchResponse, _tidemark_v1_FetchRequestOutput, _tidemark_v1_FetchResponseOutput>
   FetchStream: MethodDefinition<_tidemark_v1_FetchStreamRequest, _tidemark_v1_FetchStreamResponse, _tidemark_v1_FetchStreamRequestOutput, _tidemark_v1_FetchStreamResponseOutput>
   InitProducerId: MethodDefinition<_tidemark_v1_InitProducerIdRequest, _tidemark_v1_InitProducerIdResponse, _tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponseOutput>
+  ListDeadLetters: MethodDefinition<_tidemark_v1_ListDeadLettersRequest, _tidemark_v1_ListDeadLettersResponse, _tidemark_v1_ListDeadLettersRequestOutput, _tidemark_v1_ListDeadLettersResponseOutput>
+  ListJobs: MethodDefinition<_tidemark_v1_ListJobsRequest, _tidemark_v1_ListJobsResponse, _tidemark_v1_ListJobsRequestOutput, _tidemark_v1_ListJobsResponseOutput>
   ListOffsets: MethodDefinition<_tidemark_v1_ListOffsetsRequest, _tidemark_v1_ListOffsetsResponse, _tidemark_v1_ListOffsetsRequestOutput, _tidemark_v1_ListOffsetsResponseOutput>
   OffsetForLeaderEpoch: MethodDefinition<_tidemark_v1_OffsetForLeaderEpochRequest, _tidemark_v1_OffsetForLeaderEpochResponse, _tidemark_v1_OffsetForLeaderEpochRequestOutput, _tidemark_v1_OffsetForLeaderEpochResponseOutput>
   Produce: MethodDefinition<_tidemark_v1_ProduceRequest, _tidemark_v1_ProduceResponse, _tidemark_v1_ProduceRequestOutput, _tidemark_v1_ProduceResponseOutput>

@@ -1,0 +1,42 @@
+// LogService.CountJobs: the number of jobs in each state, in one partition.
+
+import { isFailure, type Failure } from '@tidemark/core';
+import { failureDetail, type CountJobsRequestOutput, type CountJobsResponse } from '@tidemark/messages';
+import type { PartitionJobs } from '@tidemark/runtime';
+import { onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { checkJobRequest, COUNT_MS } from './job-requests.ts';
+
+const ACCEPTED_MS = 1_000;
+
+export const countJobs = defineRequest({
+  name: 'CountJobs',
+  allow: onGroup('describe'),
+  async handle(
+    context: BrokerContext,
+    request: CountJobsRequestOutput,
+    call: Call,
+  ): Promise<CountJobsResponse> {
+    const jobs = await count(context, request, call);
+    if (isFailure(jobs)) return { error: failureDetail(jobs) };
+    const { waiting, delayed, active, retrying, dead, isUpperBound, oldestWaitingMs } = jobs;
+    const counts = { waiting, delayed, active, retrying, dead, isUpperBound };
+    return oldestWaitingMs === undefined ? counts : { ...counts, oldestWaitingTimestampMs: oldestWaitingMs };
+  },
+});
+
+async function count(
+  context: BrokerContext,
+  request: CountJobsRequestOutput,
+  call: Call,
+): Promise<PartitionJobs | Failure> {
+  const { clock, replicas, scheduleForwarder, jobs } = context;
+  const address = checkJobRequest(context, call, request, 'describe');
+  if (isFailure(address)) return address;
+  const partition = replicas.findPartition(address);
+  if (isFailure(partition)) return partition;
+  // Delayed jobs that were just added are counted, too.
+  const late = await scheduleForwarder.accepted(partition, partition.lastStableOffset, ACCEPTED_MS);
+  return late ?? jobs.queries.count(request.groupId, address, clock.monotonicMs() + COUNT_MS);
+}

@@ -1,0 +1,76 @@
+// What the requests about jobs and dead letters have in common. Each names a group and one partition, whose leader responds.
+
+import { levelTooLow } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  isTooLong,
+  MAX_STRING_BYTES,
+  type AclOperation,
+  type Failure,
+} from '@tidemark/core';
+import type { DeadLetterIndex, PartitionAddress } from '@tidemark/runtime';
+import { topicPermission } from '../../access/topic-permission.ts';
+import type { BrokerContext } from '../../node.ts';
+import type { Call } from '../../request.ts';
+import { giveBackWhenSent } from '../log/fetch.ts';
+import { checkAddress, type WirePartition } from '../partitions.ts';
+import { formerTopic } from '../share/share-redeliver.ts';
+
+/** How long a request reads the log for a count. */
+export const COUNT_MS = 2_000;
+const MAX_COUNT = 1_000;
+
+/** Checks the names in the request, the permission for its topic, and the level of the cluster. */
+export function checkJobRequest(
+  context: BrokerContext,
+  { caller }: Call,
+  request: WirePartition & { readonly groupId: string },
+  operation: AclOperation,
+): PartitionAddress | Failure {
+  const address = checkAddress(request);
+  if (isFailure(address)) return address;
+  const denied = topicPermission(context, caller, operation)(request);
+  if (denied !== undefined) return denied;
+  if (request.groupId === '' || isTooLong(request.groupId)) {
+    return failure('INVALID_GROUP_ID', `a group ID has 1 to ${MAX_STRING_BYTES} bytes`);
+  }
+  const { image } = context.metadata;
+  if (image.allows('jobStates')) return formerTopic(context, address) ?? address;
+  return failure(
+    'UNSUPPORTED_VERSION',
+    levelTooLow('Working with the states of jobs', 'jobStates', image.metadataVersion),
+  );
+}
+
+/** The client may have seen the dead-letter topic in metadata that this broker does not have yet. */
+export async function findDeadLetters(
+  { jobs, metadata }: BrokerContext,
+  groupId: string,
+  address: PartitionAddress,
+): Promise<DeadLetterIndex | Failure> {
+  const index = jobs.deadLetters.find(groupId, address);
+  if (!isFailure(index) || index.error !== 'INVALID_REQUEST') return index;
+  const barrier = await metadata.readBarrier(COUNT_MS);
+  return isFailure(barrier) ? barrier : jobs.deadLetters.find(groupId, address);
+}
+
+export function checkCount(field: string, count: number, min: number): Failure | undefined {
+  if (count >= min && count <= MAX_COUNT) return undefined;
+  return failure('INVALID_REQUEST', `${field} is ${count}; use ${min} to ${MAX_COUNT}`);
+}
+
+/** Charges the records of a response to `consumer_byte_rate`, and to the memory for responses until it is sent. */
+export async function chargeResponse(
+  context: BrokerContext,
+  call: Call,
+  sizeBytes: number,
+): Promise<Failure | undefined> {
+  if (sizeBytes === 0) return undefined;
+  if (!(await context.replicas.responseBudget.take(sizeBytes))) {
+    return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
+  }
+  context.quotas.of(call.caller).use('consumer_byte_rate', sizeBytes);
+  giveBackWhenSent(context, call, sizeBytes);
+  return undefined;
+}

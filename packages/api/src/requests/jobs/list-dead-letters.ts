@@ -1,0 +1,62 @@
+// LogService.ListDeadLetters: the open dead letters of a share group in one partition of its dead-letter topic.
+
+import { isFailure, type Failure } from '@tidemark/core';
+import {
+  failureDetail,
+  type ListDeadLettersRequestOutput,
+  type ListDeadLettersResponse,
+} from '@tidemark/messages';
+import { onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
+import { readyQuota } from '../../quotas/ready-quota.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { wireRecord } from '../log/search-records.ts';
+import { checkOffset } from '../partitions.ts';
+import { chargeResponse, checkCount, checkJobRequest, COUNT_MS, findDeadLetters } from './job-requests.ts';
+
+export const listDeadLetters = defineRequest({
+  name: 'ListDeadLetters',
+  allow: onGroup('describe'),
+  async handle(
+    context: BrokerContext,
+    request: ListDeadLettersRequestOutput,
+    call: Call,
+  ): Promise<ListDeadLettersResponse> {
+    const response = await list(context, request, call);
+    return isFailure(response) ? { error: failureDetail(response) } : response;
+  },
+});
+
+async function list(
+  context: BrokerContext,
+  request: ListDeadLettersRequestOutput,
+  call: Call,
+): Promise<ListDeadLettersResponse | Failure> {
+  const { groupId, sourceTopic, maxCount, includeContent: withContent } = request;
+  const address = checkJobRequest(context, call, request, withContent ? 'read' : 'describe');
+  if (isFailure(address)) return address;
+  const fromOffset = checkCount('max_count', maxCount, 0) ?? checkOffset(request.fromOffset, 'from_offset');
+  if (isFailure(fromOffset)) return fromOffset;
+  if (withContent) await readyQuota(context, call, 'consumer_byte_rate');
+  const index = await findDeadLetters(context, groupId, address);
+  if (isFailure(index)) return index;
+  const deadlineMs = context.clock.monotonicMs() + COUNT_MS;
+  const page = await index.list({
+    topic: sourceTopic || undefined,
+    fromOffset,
+    maxCount,
+    withContent,
+    deadlineMs,
+  });
+  if (isFailure(page)) return page;
+  return (
+    (await chargeResponse(context, call, page.sizeBytes)) ?? {
+      topicId: index.topicId,
+      openCount: page.count,
+      isUpperBound: page.isUpperBound,
+      endOffset: page.endOffset,
+      offsets: [...page.offsets],
+      records: page.records.map(wireRecord),
+    }
+  );
+}

@@ -1,0 +1,73 @@
+// LogService.ListJobs: unfinished records of a share group, with their content.
+
+import { isFailure, type Failure } from '@tidemark/core';
+import {
+  failureDetail,
+  type JobState as WireState,
+  type ListedJob as WireJob,
+  type ListJobsRequestOutput,
+  type ListJobsResponse,
+} from '@tidemark/messages';
+import type { JobState } from '@tidemark/queue';
+import type { ListedJob } from '@tidemark/runtime';
+import { onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
+import { readyQuota } from '../../quotas/ready-quota.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { wireRecord } from '../log/search-records.ts';
+import { checkOffset } from '../partitions.ts';
+import { chargeResponse, checkCount, checkJobRequest } from './job-requests.ts';
+
+const STATES = {
+  waiting: 'JOB_STATE_WAITING',
+  active: 'JOB_STATE_ACTIVE',
+  retrying: 'JOB_STATE_RETRYING',
+  dead: 'JOB_STATE_DEAD',
+} as const satisfies Record<JobState, WireState>;
+
+export const listJobs = defineRequest({
+  name: 'ListJobs',
+  allow: onGroup('describe'),
+  async handle(
+    context: BrokerContext,
+    request: ListJobsRequestOutput,
+    call: Call,
+  ): Promise<ListJobsResponse> {
+    const response = await list(context, request, call);
+    return isFailure(response) ? { error: failureDetail(response) } : response;
+  },
+});
+
+async function list(
+  context: BrokerContext,
+  request: ListJobsRequestOutput,
+  call: Call,
+): Promise<ListJobsResponse | Failure> {
+  const { groupId, endOffset = Infinity, maxCount } = request;
+  const address = checkJobRequest(context, call, request, 'read');
+  if (isFailure(address)) return address;
+  const fromOffset = checkCount('max_count', maxCount, 1) ?? checkOffset(request.fromOffset, 'from_offset');
+  if (isFailure(fromOffset)) return fromOffset;
+  await readyQuota(context, call, 'consumer_byte_rate');
+  const state = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === request.state);
+  const page = await context.jobs.queries.list(groupId, address, { state, fromOffset, endOffset, maxCount });
+  if (isFailure(page)) return page;
+  const { topicId, nextOffset, sizeBytes } = page;
+  const jobs = page.jobs.map((job) => wireJob(job, context.clock.monotonicMs()));
+  const error = await chargeResponse(context, call, sizeBytes);
+  return error ?? (nextOffset === undefined ? { topicId, jobs } : { topicId, jobs, nextOffset });
+}
+
+function wireJob(
+  { record, state, deliveryCount, member, retryAtMs, lastError }: ListedJob,
+  nowMs: number,
+): WireJob {
+  return {
+    record: wireRecord(record),
+    state: STATES[state],
+    deliveryCount,
+    memberId: member ?? '',
+    lastError: lastError ?? '',
+    ...(retryAtMs === undefined ? {} : { remainingMs: Math.max(0, Math.ceil(retryAtMs - nowMs)) }),
+  };
+}

@@ -1,0 +1,102 @@
+// The unfinished records of a share partition, in the states that the users of a job queue know. Changes nothing.
+//
+// Contract: offsets from `endOffset` on have not been read. They are waiting if the log has a record there.
+
+import { Holds } from './holds.ts';
+import { LastErrors } from './last-errors.ts';
+import {
+  ACQUIRED,
+  AVAILABLE,
+  BLOCKED,
+  DEAD,
+  isFinished,
+  RecordStates,
+  WAITING,
+  type Run,
+} from './record-states.ts';
+
+/** `dead`: the dead letter is not stored yet. */
+export type JobState = 'waiting' | 'active' | 'retrying' | 'dead';
+
+export interface JobDescription {
+  readonly state: JobState;
+  readonly deliveryCount: number;
+  /** The member that has locked the record, or that had it last. */
+  readonly member?: string | undefined;
+  /** When the delay of a retry ends, in monotonic ms. */
+  readonly retryAtMs?: number | undefined;
+  readonly lastError?: string | undefined;
+}
+
+const UNREAD: JobDescription = { state: 'waiting', deliveryCount: 0 };
+
+export class JobStates {
+  readonly #states: RecordStates;
+  readonly #holds: Holds;
+  readonly #errors: LastErrors;
+
+  constructor(states: RecordStates, holds: Holds, errors: LastErrors) {
+    this.#states = states;
+    this.#holds = holds;
+    this.#errors = errors;
+  }
+
+  /** For a partition that the group has never read. */
+  static unread(startOffset: number): JobStates {
+    const states = new RecordStates(startOffset);
+    return new JobStates(states, new Holds(), new LastErrors(states));
+  }
+
+  get endOffset(): number {
+    return this.#states.end;
+  }
+
+  /** Of the records before `endOffset`. The time depends on the number of records that were delivered and are not finished. */
+  count(): Readonly<Record<JobState, number>> {
+    const states = this.#states;
+    let due = 0;
+    for (const run of states.runsFrom(states.start, true)) {
+      if (run.state !== WAITING && stateOf(run) === 'retrying') due += run.last + 1 - run.first;
+    }
+    return {
+      waiting: states.total(AVAILABLE) + states.total(BLOCKED) - due,
+      active: states.total(ACQUIRED),
+      retrying: states.total(WAITING) + due,
+      dead: states.total(DEAD),
+    };
+  }
+
+  /** The first offset from `from` on with this state, or with any if it is undefined. Infinity if there is none. */
+  next(state: JobState | undefined, from: number): number {
+    const includesUnread = state === undefined || state === 'waiting';
+    for (const run of this.#states.runsFrom(from, !includesUnread)) {
+      const found = stateOf(run);
+      if (found !== undefined && found === (state ?? found)) return run.first;
+    }
+    return includesUnread ? Math.max(from, this.endOffset) : Infinity;
+  }
+
+  /** Undefined for a finished record. */
+  describe(offset: number): JobDescription | undefined {
+    if (offset < this.#states.start) return undefined;
+    if (offset >= this.endOffset) return UNREAD;
+    const run = this.#states.runAt(offset, offset);
+    const state = stateOf(run);
+    if (state === undefined) return undefined;
+    const error = this.#errors.get(offset);
+    return {
+      state,
+      deliveryCount: run.count,
+      member: run.state === ACQUIRED ? this.#holds.get(run.hold).member : error?.member,
+      retryAtMs: run.state === WAITING ? this.#holds.get(run.hold).deadlineMs : undefined,
+      lastError: error?.message,
+    };
+  }
+}
+
+function stateOf({ state, count }: Run): JobState | undefined {
+  if (isFinished(state)) return undefined;
+  if (state === ACQUIRED) return 'active';
+  if (state === DEAD) return 'dead';
+  return count > 0 ? 'retrying' : 'waiting';
+}

@@ -1,0 +1,40 @@
+// The headers with which a dead letter names its origin. The names are those of Kafka 4.4 (KIP-1191), which has no `topic.id` and `missing`.
+
+import { decodeUtf8 } from '@tidemark/core';
+import type { RecordHeader } from './record-header.ts';
+
+export const DEAD_LETTER_HEADER_PREFIX = '__dlq.errors.';
+
+/** Any producer can set the headers. Texts are empty and numbers are NaN if they are missing or invalid. */
+export interface DeadLetterHeaders {
+  readonly groupId: string;
+  readonly topic: string;
+  /** Empty in dead letters of earlier versions. */
+  readonly topicId: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly deliveryCount: number;
+  readonly message: string;
+  /** The record was deleted before it was copied, so the dead letter has no content. */
+  readonly isMissing: boolean;
+}
+
+export function readDeadLetterHeaders(headers: readonly RecordHeader[]): DeadLetterHeaders {
+  const text = (name: string): string => {
+    const wanted = DEAD_LETTER_HEADER_PREFIX + name;
+    // With earlier versions, a record that has died twice has the headers of both times.
+    const value = headers.findLast(({ key }) => key === wanted)?.value;
+    return value == null ? '' : decodeUtf8(value);
+  };
+  const whole = (name: string): number => Number(/^\d{1,15}$/.exec(text(name))?.[0]);
+  return {
+    groupId: text('group'),
+    topic: text('topic'),
+    topicId: text('topic.id'),
+    partition: whole('partition'),
+    offset: whole('offset'),
+    deliveryCount: whole('delivery.count'),
+    message: text('message'),
+    isMissing: text('missing') !== '',
+  };
+}

@@ -1,0 +1,66 @@
+// The open dead letters in the partitions that this broker leads. A partition is read when a request or the metrics first need it.
+
+import { DEAD_LETTER_TOPIC_CONFIG, failure, isFailure, type Failure, type ProducerId } from '@tidemark/core';
+import type { LeadershipListener, Partition } from '../partition.ts';
+import type { ReplicaManager } from '../replica-manager.ts';
+import type { PartitionAddress } from '../requests.ts';
+import { DeadLetterIndex, type DeadLetterIndexOptions } from './dead-letter-index.ts';
+import { ResendProducers } from './resend-producers.ts';
+
+export interface DeadLetterIndexesOptions extends Omit<DeadLetterIndexOptions, 'producers'> {
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly newProducerId: () => Promise<ProducerId | Failure>;
+}
+
+export class DeadLetterIndexes implements LeadershipListener {
+  readonly #options: DeadLetterIndexesOptions & DeadLetterIndexOptions;
+  /** By partition, and then by group. */
+  readonly #indexes = new Map<Partition, Map<string, DeadLetterIndex>>();
+  #isClosed = false;
+
+  constructor(options: DeadLetterIndexesOptions) {
+    this.#options = { ...options, producers: new ResendProducers(options.newProducerId) };
+  }
+
+  began(): void {}
+
+  ended(partition: Partition): void {
+    for (const index of this.#indexes.get(partition)?.values() ?? []) index.end();
+    this.#indexes.delete(partition);
+  }
+
+  /** INVALID_REQUEST if the partition is not in the dead-letter topic of the group. */
+  find(groupId: string, address: PartitionAddress): DeadLetterIndex | Failure {
+    if (this.#isClosed) return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
+    const partition = this.#options.replicas.findPartition(address);
+    if (isFailure(partition)) return partition;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
+    if (this.topicOf(groupId) !== partition.topic) {
+      const message = `${partition.topic} is not the dead-letter topic of group ${groupId.slice(0, 64)}: see its ${DEAD_LETTER_TOPIC_CONFIG}`;
+      return failure('INVALID_REQUEST', message);
+    }
+    const groups = this.#indexes.get(partition) ?? new Map<string, DeadLetterIndex>();
+    this.#indexes.set(partition, groups);
+    const known = groups.get(groupId);
+    if (known !== undefined) return known;
+    for (const [other, index] of groups) {
+      if (this.topicOf(other) === partition.topic) continue;
+      index.end();
+      groups.delete(other);
+    }
+    const index = new DeadLetterIndex(partition, groupId, this.#options);
+    groups.set(groupId, index);
+    return index;
+  }
+
+  /** The dead-letter topic of a group, or an empty string. */
+  topicOf(groupId: string): string {
+    return this.#options.image().groupConfigs(groupId).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.#indexes.keys()) this.ended(partition);
+  }
+}
