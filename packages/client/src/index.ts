@@ -119,6 +119,10 @@ export type {
 export type * from './admin/quorum-types.ts';
 export type { FoundRecord, FoundRecords, RecordSearchOptions } from './admin/record-search.ts';
 export type { JobCounts, JobLocation, JobRecord, JobState, JobWorker, StoredJob } from './admin/job-types.ts';
+export { readDeadLetterHeaders, type DeadLetterHeaders } from '@tidemark/record';
+export { jobStates } from './admin/job-types.ts';
+export type { JobReference, ListJobsOptions, QueueStatus } from './admin/jobs.ts';
+export type { ClosedDeadLetters, DeadLetterPartition, ListDeadLettersOptions } from './admin/dead-letters.ts';
 export type { RecordReference, ShareRecordInfo, ShareRecordState } from './admin/share-records.ts';
 export type {
   TransactionFilter,

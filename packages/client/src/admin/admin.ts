@@ -11,7 +11,9 @@ import type {
   ErrorDetailOutput,
   GetMetadataRequest,
 } from '@tidemark/rpc';
+import { DeadLetterCalls } from './dead-letters.ts';
 import { GroupCalls } from './groups.ts';
+import { JobCalls } from './jobs.ts';
 import {
   TransactionCalls,
   type TransactionFilter,
@@ -128,6 +130,10 @@ export class Admin {
   readonly security: SecurityCalls;
   /** Records that are delivered later. */
   readonly schedules: ScheduleCalls;
+  /** The jobs of queues. */
+  readonly jobs: JobCalls;
+  /** The dead letters of share groups. */
+  readonly deadLetters: DeadLetterCalls;
 
   constructor(options: AdminOptions) {
     this.#settings = adminSettings(options.config);
@@ -139,6 +145,9 @@ export class Admin {
     this.#transactions = new TransactionCalls(this.#wiring, this.#settings);
     this.security = new SecurityCalls(this.#any);
     this.schedules = new ScheduleCalls(this.#calls, this.#settings);
+    const { apiTimeoutMs } = this.#settings;
+    this.jobs = new JobCalls(this, this.#calls, this.#wiring, apiTimeoutMs);
+    this.deadLetters = new DeadLetterCalls(this, this.#calls, this.#wiring.random, apiTimeoutMs);
   }
 
   /**

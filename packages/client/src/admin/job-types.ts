@@ -2,6 +2,8 @@
 import type { RecordHeader } from '@tidemark/record';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
+export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const;
+
 /**
  * - `waiting`: no attempt has counted yet. Includes jobs that wait for an earlier one with the same key.
  * - `delayed`: added with a delay, and not due yet. A cron schedule is not a job until it is due.
@@ -9,7 +11,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
  * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
  * - `dead`: given up, and neither resent nor discarded.
  */
-export type JobState = 'waiting' | 'delayed' | 'active' | 'retrying' | 'dead';
+export type JobState = (typeof jobStates)[number];
 
 export interface JobCounts extends Readonly<Record<JobState, number>> {
   /** Only present if `waiting` or `dead` may be too high, for example while a new leader is still counting a large backlog. */

@@ -1,12 +1,11 @@
 // The dead letter of a record that a processor of a topic has given up. Its headers have the names of those of share groups.
 import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
-import { isScheduleHeader, type RecordHeader } from '@tidemark/record';
+import { DEAD_LETTER_HEADER_PREFIX as PREFIX, isScheduleHeader, type RecordHeader } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { thrownText } from '../thrown-text.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { Write } from './transaction-buffer.ts';
 
-const PREFIX = '__dlq.errors.';
 const MAX_MESSAGE_CHARACTERS = 1_000;
 
 export function deadLetter(

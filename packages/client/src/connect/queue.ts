@@ -1,11 +1,14 @@
 // A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
+import type { JobCounts, JobState } from '../admin/job-types.ts';
+import type { JobCalls, JobReference, ListJobsOptions } from '../admin/jobs.ts';
 import { settledWithin } from '../pause.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
+import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, resultOf } from './job-results.ts';
 import { isDenied, once } from './provisioner.ts';
 import { configureQueueGroup } from './queue-group.ts';
@@ -72,6 +75,7 @@ const requestOptions = knownProperties<QueueRequestOptions>({
   priority: true,
   timeout: true,
 });
+const listOptions = knownProperties<ListJobsOptions>({ limit: true, after: true });
 const processOptions = knownProperties<ProcessOptions>({ concurrency: true, maxProcessingTime: true });
 
 /** `T` is the type of the jobs' data, `R` that of the handler's result. Invalid options fail with INVALID_REQUEST. */
@@ -187,6 +191,46 @@ export class Queue<T = unknown, R = unknown> {
       setUp: this.#setUpToProcess,
     };
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
+  }
+
+  /** The number of jobs in each state. */
+  counts(): Promise<JobCounts> {
+    return this.#withJobs(async (jobs) => (await jobs.status(this.name)).counts);
+  }
+
+  /** Lists jobs by partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
+  async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
+    requireKnown('list', listOptions, options);
+    requireWhole('limit', options.limit, 1);
+    const listed = await this.#withJobs((jobs) => jobs.list(this.name, state, options));
+    return listed.map((job) => jobInfo(job, this.#format));
+  }
+
+  /** Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. */
+  resend(job: JobReference): Promise<boolean> {
+    return this.#withJobs((jobs) => jobs.close(this.name, 'resend', job));
+  }
+
+  /** Resends the jobs that are dead now, and resolves with their number. */
+  resendAll(): Promise<number> {
+    return this.#withJobs((jobs) => jobs.closeAll(this.name, 'resend'));
+  }
+
+  /** Removes a job from the dead ones. Resolves with false if it was already resent or discarded. */
+  discard(job: JobReference): Promise<boolean> {
+    return this.#withJobs((jobs) => jobs.close(this.name, 'discard', job));
+  }
+
+  /** Discards the jobs that are dead now, and resolves with their number. */
+  discardAll(): Promise<number> {
+    return this.#withJobs((jobs) => jobs.closeAll(this.name, 'discard'));
+  }
+
+  #withJobs<Result>(work: (jobs: JobCalls) => Promise<Result>): Promise<Result> {
+    return this.#clients.call(async () => {
+      await this.#setUpToAdd();
+      return work(this.#clients.provisioner.admin.jobs);
+    });
   }
 
   #record(data: T, options: AddOptions): Write['record'] {

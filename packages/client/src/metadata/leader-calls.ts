@@ -78,6 +78,20 @@ export class LeaderCalls {
     }
   }
 
+  /** `call` for a request that names one partition. */
+  async callOne<A extends Pick<PartitionAnswer, 'error'>>(
+    { topic, partition }: TopicPartition,
+    request: (channel: Connection, timeoutMs: number) => Promise<A>,
+    timeoutMs: number,
+  ): Promise<A> {
+    const [response] = await this.call(
+      [{ topic, partition }],
+      async (channel, _targets, ms) => ({ results: [{ ...(await request(channel, ms)), topic, partition }] }),
+      timeoutMs,
+    );
+    return response!;
+  }
+
   /** Resolves after the pause, or earlier if a new leader of an unanswered partition becomes known. */
   #pause<T extends TopicPartition, A>(
     pauseMs: number,

@@ -3,6 +3,7 @@ import { Admin, Consumer, stringDeserializer, type ConsumerRecord } from '@tidem
 import { ClientNetwork } from '../../src/clients/client-network.ts';
 import { ClientProcess } from '../../src/clients/client-process.ts';
 import { productionNodes } from '../../src/cluster/nodes/production-node.ts';
+import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
 import { SimWorld } from '../../src/cluster/nodes/sim-world.ts';
 import { drawnBy } from '../../src/cluster/run-seed.ts';
 
@@ -35,6 +36,10 @@ export class ClientScene {
 
   get nowMs(): number {
     return this.#world.clock.monotonicMs();
+  }
+
+  get hosts(): readonly SimHost[] {
+    return this.#world.hosts;
   }
 
   process(name: string): ClientProcess {

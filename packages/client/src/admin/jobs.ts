@@ -1,0 +1,282 @@
+// Implements `Admin.jobs`: the jobs of a queue, which is a topic and the share group with the same name.
+import { inspect } from 'node:util';
+import { TidemarkError } from '@tidemark/core';
+import { logService, type ListJobsRequest } from '@tidemark/rpc';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import type { Wiring } from '../settings/client-settings.ts';
+import type { Admin } from './admin.ts';
+import { MAX_LISTED, type DeadLetterPartition } from './dead-letters.ts';
+import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
+import { deadJob, delayedJob, sizeOfJob, unfinishedJob, WIRE_STATES } from './stored-jobs.ts';
+
+export interface QueueStatus {
+  readonly counts: JobCounts;
+  /** The age of the oldest waiting job. Undefined if none waits. */
+  readonly oldestWaitingAgeMs: number | undefined;
+}
+
+/** A job, or only where it is. */
+export interface JobReference {
+  readonly record: Omit<JobLocation, 'topicId'> & { readonly topicId?: string | undefined };
+}
+
+export interface ListJobsOptions {
+  /** Default: 100. */
+  readonly limit?: number | undefined;
+  /** The last job of the previous page. */
+  readonly after?: JobReference | undefined;
+}
+
+interface Page {
+  readonly jobs: readonly StoredJob[];
+  /** Undefined at the end of the partition. */
+  readonly nextOffset: number | undefined;
+}
+
+const MAX_LIST_BYTES = 32 * 1024 * 1024;
+const COUNT_ATTEMPTS = 3;
+
+export class JobCalls {
+  readonly #admin: Admin;
+  readonly #calls: LeaderCalls;
+  readonly #wiring: Wiring;
+  readonly #timeoutMs: number;
+
+  constructor(admin: Admin, calls: LeaderCalls, wiring: Wiring, timeoutMs: number) {
+    this.#admin = admin;
+    this.#calls = calls;
+    this.#wiring = wiring;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Counts the jobs in each state. */
+  async status(queue: string): Promise<QueueStatus> {
+    const [partitions, deadLetters] = await Promise.all([this.#partitions(queue), this.#deadLetters(queue)]);
+    const countDead = () =>
+      Promise.all(deadLetters.map((each) => this.#admin.deadLetters.listOpen(each, { maxCount: 0 })));
+    let before = await countDead();
+    for (let attempt = 1; ; attempt++) {
+      const found = await Promise.all(partitions.map((each) => this.#count(each)));
+      // Other brokers count the dead letters. A job that dies or is resent meanwhile could be counted twice, or not at all.
+      const after = await countDead();
+      const isStable = after.every(({ endOffset }, at) => endOffset === before[at]!.endOffset);
+      before = after;
+      if (!isStable && attempt < COUNT_ATTEMPTS) continue;
+      const sum = (state: JobState): number => found.reduce((total, each) => total + each[state], 0);
+      const counts = {
+        waiting: sum('waiting'),
+        delayed: sum('delayed'),
+        active: sum('active'),
+        retrying: sum('retrying'),
+        dead: after.reduce((total, { openCount }) => total + openCount, sum('dead')),
+      };
+      const oldestMs = Math.min(...found.map((each) => each.oldestWaitingTimestampMs ?? Infinity));
+      const isExact = isStable && [...found, ...after].every(({ isUpperBound }) => !isUpperBound);
+      return {
+        counts: isExact ? counts : { ...counts, isUpperBound: true },
+        oldestWaitingAgeMs:
+          oldestMs === Infinity ? undefined : Math.max(0, this.#wiring.clock.wallMs() - oldestMs),
+      };
+    }
+  }
+
+  /** Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. */
+  async list(
+    queue: string,
+    state: JobState,
+    { limit = 100, after }: ListJobsOptions = {},
+  ): Promise<StoredJob[]> {
+    if (!jobStates.includes(state)) {
+      throw new TidemarkError(
+        'INVALID_REQUEST',
+        `the state is ${inspect(state)}; use one of ${jobStates.join(', ')}`,
+      );
+    }
+    // The queue itself has dead jobs while their dead letters are paused.
+    const partitions = [
+      ...(state === 'dead' ? await this.#deadLetters(queue) : []),
+      ...(await this.#partitions(queue)),
+    ];
+    const last = after && locationOf(after, 'after');
+    const first = last
+      ? partitions.findIndex(({ topic, partition }) => topic === last.topic && partition === last.partition)
+      : 0;
+    if (first < 0)
+      throw new TidemarkError('INVALID_REQUEST', `after is not from a list of the ${state} jobs of ${queue}`);
+    const jobs: StoredJob[] = [];
+    let sizeBytes = 0;
+    for (const [at, partition] of partitions.slice(first).entries()) {
+      let offset: number | undefined = last && at === 0 ? last.offset + 1 : 0;
+      while (offset !== undefined && jobs.length < limit && sizeBytes < MAX_LIST_BYTES) {
+        const page = await this.#page(
+          queue,
+          state,
+          partition,
+          offset,
+          Math.min(MAX_LISTED, limit - jobs.length),
+        );
+        jobs.push(...page.jobs);
+        sizeBytes = page.jobs.reduce((sum, job) => sum + sizeOfJob(job), sizeBytes);
+        offset = page.nextOffset;
+      }
+    }
+    return this.#withWorkers(queue, jobs);
+  }
+
+  /** The job at an offset of the queue or of its dead-letter topic. Undefined if it is finished, resent or discarded, and for a delayed job. */
+  async get(queue: string, job: JobReference): Promise<StoredJob | undefined> {
+    const { topic, topicId = '', partition, offset } = locationOf(job, 'the job');
+    const { jobs } = await (topic === queue
+      ? this.#unfinished({
+          topic,
+          topicId,
+          partition,
+          fromOffset: offset,
+          endOffset: offset + 1,
+          maxCount: 1,
+        })
+      : this.#dead({ groupId: queue, sourceTopic: queue, topic, topicId, partition }, offset, 1));
+    return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
+  }
+
+  /** Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. */
+  async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
+    const { topic, topicId, partition, offset } = locationOf(job, 'the job');
+    if (topic === queue) {
+      const text = `${topic}:${partition}:${offset} is not in the dead-letter topic: the job is not dead, or its dead letter is paused`;
+      throw new TidemarkError('INVALID_REQUEST', text);
+    }
+    const letters = { groupId: queue, sourceTopic: queue, topic, topicId, partition };
+    const { closed, rejection } = await this.#admin.deadLetters.close(letters, action, [offset]);
+    if (rejection !== undefined) throw rejection;
+    return closed.length > 0;
+  }
+
+  /**
+   * Resends or discards the jobs that are dead when it is called, and resolves with the number that this call has closed. If the queue does not accept
+   * some of them, it resends the others and then rejects.
+   */
+  async closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {
+    const { deadLetters } = this.#admin;
+    const partitions = await this.#deadLetters(queue);
+    const ends = await Promise.all(partitions.map((each) => deadLetters.listOpen(each, { maxCount: 0 })));
+    let count = 0;
+    let rejection: TidemarkError | undefined;
+    for (const [at, { topicId, endOffset }] of ends.entries()) {
+      const partition = { ...partitions[at]!, topicId };
+      for (let fromOffset = 0; fromOffset < endOffset;) {
+        const { offsets: open } = await deadLetters.listOpen(partition, { fromOffset });
+        const offsets = open.filter((offset) => offset < endOffset);
+        const result = await deadLetters.close(partition, action, offsets);
+        count += result.closed.length;
+        rejection ??= result.rejection;
+        fromOffset = (offsets.at(-1) ?? endOffset) + 1;
+      }
+    }
+    if (rejection === undefined) return count;
+    const text = `${count} dead jobs of ${queue} were resent, but not all: ${rejection.detail}`;
+    throw new TidemarkError(rejection.error, text, { cause: rejection });
+  }
+
+  #count({ topic, partition }: TopicPartition) {
+    const request = { groupId: topic, topic, partition };
+    return this.#calls.callOne(
+      request,
+      (channel, timeoutMs) => channel.unary(logService.CountJobs, request, { timeoutMs }),
+      this.#timeoutMs,
+    );
+  }
+
+  #page(
+    queue: string,
+    state: JobState,
+    { topic, partition }: TopicPartition,
+    fromOffset: number,
+    maxCount: number,
+  ): Promise<Page> {
+    if (state === 'delayed') return this.#delayed({ topic, partition }, fromOffset, maxCount);
+    if (topic !== queue)
+      return this.#dead({ groupId: queue, sourceTopic: queue, topic, partition }, fromOffset, maxCount);
+    return this.#unfinished({ topic, partition, state: WIRE_STATES[state], fromOffset, maxCount });
+  }
+
+  async #unfinished(range: ListJobsRequest & TopicPartition): Promise<Page> {
+    const { topic, partition } = range;
+    const { topicId, jobs, nextOffset } = await this.#calls.callOne(
+      range,
+      (channel, timeoutMs) => channel.unary(logService.ListJobs, { ...range, groupId: topic }, { timeoutMs }),
+      this.#timeoutMs,
+    );
+    const nowMs = this.#wiring.clock.wallMs();
+    return { jobs: jobs.map((job) => unfinishedJob({ topic, topicId, partition }, job, nowMs)), nextOffset };
+  }
+
+  async #delayed(partition: TopicPartition, fromOffset: number, maxCount: number): Promise<Page> {
+    const listed = await this.#admin.schedules.list(partition, {
+      fromOffset,
+      maxCount,
+      includeContent: true,
+    });
+    const jobs: StoredJob[] = [];
+    for (const record of listed) {
+      if (record.content === undefined) return { jobs, nextOffset: record.offset };
+      jobs.push(delayedJob(record, record.content, record.deliverAtMs));
+    }
+    return { jobs, nextOffset: listed.length === 0 ? undefined : listed.at(-1)!.offset + 1 };
+  }
+
+  async #dead(letters: DeadLetterPartition, fromOffset: number, maxCount: number): Promise<Page> {
+    const options = { fromOffset, maxCount, includeContent: true };
+    const { topicId, offsets, records } = await this.#admin.deadLetters.listOpen(letters, options);
+    const nowMs = this.#wiring.clock.wallMs();
+    const last = records.at(-1)?.offset ?? offsets.at(-1);
+    return {
+      jobs: records.map((record) => deadJob({ ...letters, topicId }, record, nowMs)),
+      nextOffset: last === undefined ? undefined : last + 1,
+    };
+  }
+
+  async #withWorkers(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
+    if (jobs.every(({ worker }) => worker === undefined)) return [...jobs];
+    const { members } = await this.#admin.describeGroup(queue);
+    const workers = new Map(
+      members.map(({ memberId, clientId, clientHost: host }) => [memberId, { memberId, clientId, host }]),
+    );
+    return jobs.map((job) => ({ ...job, worker: workers.get(job.worker?.memberId ?? '') ?? job.worker }));
+  }
+
+  async #partitions(topic: string): Promise<readonly TopicPartition[]> {
+    const [described] = await this.#admin.describeTopics([topic]);
+    // The broker that has responded may not know a new topic yet.
+    const { partitions } =
+      described!.error === undefined
+        ? described!
+        : await this.#wiring.metadata.waitForPartition({ topic, partition: 0 }, this.#timeoutMs);
+    return partitions.map((_, partition) => ({ topic, partition }));
+  }
+
+  async #deadLetters(queue: string): Promise<readonly DeadLetterPartition[]> {
+    const [topic] = await this.#admin.deadLetters.topics([queue]);
+    if (topic === undefined || topic === queue) return [];
+    const [described] = await this.#admin.describeTopics([topic]);
+    const { error, partitions } = described!;
+    if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+    return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: queue, topic, partition }));
+  }
+}
+
+/** JavaScript callers may pass anything, such as the ID of a job. Throws INVALID_REQUEST. */
+function locationOf(job: JobReference, name: string): JobReference['record'] {
+  const record = (job as Partial<JobReference> | null | undefined)?.record;
+  if (
+    typeof record?.topic === 'string' &&
+    Number.isInteger(record.partition) &&
+    Number.isInteger(record.offset)
+  )
+    return record;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `${name} is ${inspect(job, { depth: 0 })}; pass a job that list() has returned`,
+  );
+}

@@ -1,0 +1,82 @@
+// Converts what brokers list into jobs.
+import { decodeUtf8 } from '@tidemark/core';
+import { JOB_ID_HEADER, readDeadLetterHeaders } from '@tidemark/record';
+import type { JobState as WireState, ListedJobOutput } from '@tidemark/rpc';
+import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
+
+type Partition = Omit<JobLocation, 'offset'>;
+type Content = {
+  readonly key?: Uint8Array | null | undefined;
+  readonly value?: Uint8Array | null | undefined;
+  readonly headers: readonly { readonly key: string; readonly value?: Uint8Array | null | undefined }[];
+};
+type Listed = Content & { readonly offset: number; readonly timestampMs: number };
+
+export const WIRE_STATES = {
+  waiting: 'JOB_STATE_WAITING',
+  active: 'JOB_STATE_ACTIVE',
+  retrying: 'JOB_STATE_RETRYING',
+  dead: 'JOB_STATE_DEAD',
+} as const satisfies Record<Exclude<JobState, 'delayed'>, WireState>;
+
+/** What brokers put before the worker's text in the message of a dead letter. */
+const CAUSE = /^(?:A consumer has rejected the record|The record was delivered \d+ times without success): /;
+
+/** Its worker has only a member ID. */
+export function unfinishedJob(partition: Partition, job: ListedJobOutput, nowMs: number): StoredJob {
+  const { deliveryCount, memberId, remainingMs, lastError } = job;
+  const states = Object.keys(WIRE_STATES) as (keyof typeof WIRE_STATES)[];
+  return {
+    ...storedJob(
+      states.find((state) => WIRE_STATES[state] === job.state)!,
+      partition,
+      job.record!,
+      nowMs,
+    ),
+    attempts: deliveryCount,
+    worker: memberId === '' ? undefined : { memberId, clientId: undefined, host: undefined },
+    lastError: lastError || undefined,
+    dueAt: remainingMs === undefined ? undefined : new Date(nowMs + remainingMs),
+  };
+}
+
+export function delayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
+  const record = { ...content, offset: location.offset, timestampMs: dueMs };
+  return { ...storedJob('delayed', location, record, dueMs), dueAt: new Date(dueMs) };
+}
+
+export function deadJob(partition: Partition, letter: Listed, nowMs: number): StoredJob {
+  const job = storedJob('dead', partition, letter, nowMs);
+  const { deliveryCount, message } = readDeadLetterHeaders(job.record.headers);
+  return { ...job, attempts: deliveryCount || 0, lastError: message.replace(CAUSE, '') || undefined };
+}
+
+/** About the memory of a job. */
+export const sizeOfJob = ({ record: { key, value, headers } }: StoredJob): number =>
+  headers.reduce(
+    (sum, header) => sum + 32 + header.key.length + (header.value?.length ?? 0),
+    256 + (key?.length ?? 0) + (value?.length ?? 0),
+  );
+
+function storedJob(
+  state: JobState,
+  { topic, topicId, partition }: Partition,
+  listed: Listed,
+  nowMs: number,
+): StoredJob {
+  const { offset, timestampMs, key = null, value = null } = listed;
+  const headers = listed.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
+  const record: JobRecord = { topic, topicId, partition, offset, key, value, headers };
+  const id = headers.findLast((header) => header.key === JOB_ID_HEADER)?.value;
+  return {
+    id: id == null ? undefined : decodeUtf8(id),
+    state,
+    key: key === null ? undefined : decodeUtf8(key),
+    attempts: 0,
+    worker: undefined,
+    lastError: undefined,
+    ageMs: timestampMs < 0 ? 0 : Math.max(0, nowMs - timestampMs),
+    dueAt: undefined,
+    record,
+  };
+}
