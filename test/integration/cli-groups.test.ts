@@ -1,6 +1,6 @@
 // Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
 import { expect } from 'chai';
-import { Admin, Consumer, Producer, QueueConsumer } from '@tidemark/client';
+import { Admin, connect, Consumer, Producer, QueueConsumer, UnrecoverableError } from '@tidemark/client';
 import { eventually } from './cluster.ts';
 import { startServer, type CommandResult, type ServerProcess } from './start-server.ts';
 
@@ -120,6 +120,7 @@ describe('tidemark group and consume -g', function () {
     expect(letters).to.have.length(1);
     expect(letters[0]).to.include({
       ...{ origin: 'orders:0:4', deliveryCount: 1 },
+      isOpen: true,
       reason: 'A consumer has rejected the record: no address',
     });
     const shown = await json<{ readonly copy: Row }>(['dlq', 'show', 'packers', 'orders:0:4']);
@@ -133,6 +134,7 @@ describe('tidemark group and consume -g', function () {
     expect(resent.stdout).to.equal('packers gets this record again\n');
     const again = await cli(['consume', 'orders', '-q', 'packers', '-n', '1', '-f', '%v\n']);
     expect(again.stdout).to.equal('v4\n');
+    expect((await cli(['dlq', 'resend', 'packers', 'orders:0:4'])).stderr).to.include('already resent');
     expect((await cli(['dlq', 'resend', 'packers', 'orders:4'])).stderr).to.include('TOPIC:PARTITION:OFFSET');
     const missing = await cli(['dlq', 'resend', 'packers', 'orders:0:999', '--force']);
     expect(missing).to.include({ code: 4 });
@@ -165,6 +167,20 @@ describe('tidemark group and consume -g', function () {
     const records = [{ topic: 'tasks', topicId, partition: 0, offsets: [0] }];
     const thrown: unknown = await admin.redeliverRecords('doers', records).catch((error: unknown) => error);
     expect(thrown).to.include({ error: 'OFFSET_OUT_OF_RANGE' });
+  });
+
+  it('shows the jobs of a queue, and resends its dead ones', async () => {
+    const tidemark = connect(server.address, { onError: () => undefined });
+    const queue = tidemark.queue('letters');
+    await queue.add('hello');
+    queue.process(() => Promise.reject(new UnrecoverableError('no stamp')));
+    await eventually('a dead job', 60_000, async () => (await queue.counts()).dead || undefined);
+    await tidemark.close();
+    const [job] = await json<readonly object[]>(['queue', 'jobs', 'letters']);
+    expect(job).to.include({ record: 'letters-dead:0:0', state: 'dead', value: '"hello"' });
+    expect(await json(['queue', 'resend', 'letters', 'letters-dead:0:0'])).to.include({ resent: 1 });
+    expect(await cli(['queue', 'discard', 'letters', 'letters-dead:0:0'])).to.include({ code: 4 });
+    expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);
   });
 
   it('changes where a share group continues', async () => {

@@ -48,6 +48,7 @@ describe('command line', () => {
       'message',
       'cluster',
       'group',
+      'queue',
       'dlq',
       'transaction',
       'top',

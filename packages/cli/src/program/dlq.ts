@@ -40,12 +40,15 @@ A group keeps dead letters if it has a topic for them:
       .description('Deliver records again that a share group has given up; other groups do not get them')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('<record...>', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
-      .option('--force', 'also resend records without a dead letter, even if the group has accepted them')
+      .option(
+        '--force',
+        'also resend records without an open dead letter, even if the group has accepted them',
+      )
       .addHelpText(
         'after',
         `
-The attempts are counted anew. The dead letters stay in their topic. If one of the records has no dead letter of this group, none is
-sent. Records that are no longer in their topic, have expired or do not match the filter of the group cannot be resent.`,
+The attempts are counted anew. The dead letters stay in their topic, but are not open any more. If one of the records has no open dead letter
+of this group, none is sent. Records that are no longer in their topic, have expired or do not match the filter of the group cannot be resent.`,
       ),
     async () => (await loadResend()).resendDeadLetters,
   );

@@ -11,6 +11,7 @@ import { declareGroup } from './group.ts';
 import { declareLoad } from './load.ts';
 import { declareMessage } from './message.ts';
 import { declarePartition } from './partition.ts';
+import { declareQueue } from './queue.ts';
 import { declareQuorum } from './quorum.ts';
 import { declareReassign } from './reassign.ts';
 import { declareRecords } from './records.ts';
@@ -39,6 +40,7 @@ export function makeProgram(host: Host): Command {
   declareRecords(host, program);
   declareMessage(host, program);
   declareGroup(host, program);
+  declareQueue(host, program);
   declareDlq(host, program);
   declareSchedule(host, program);
   declareTransaction(host, program);

@@ -1,5 +1,5 @@
 // Reads the dead letters of a share group from its dead-letter topic. Other groups can use the same topic.
-import { Consumer, type Admin, type ConsumerRecord } from '@tidemark/client';
+import { Consumer, readDeadLetterHeaders, type Admin, type ConsumerRecord } from '@tidemark/client';
 import { isTopicName } from '@tidemark/core';
 import { clientOptions, withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -20,21 +20,6 @@ export interface DeadLetter {
 }
 
 const SETTING = 'errors.deadletterqueue.topic.name';
-/** Kafka's names of the headers (KIP-1191). */
-const PREFIX = '__dlq.errors.';
-
-/** The dead-letter topic of each group. Undefined for groups without one. */
-export async function deadLetterTopics(
-  admin: Admin,
-  groupIds: readonly string[],
-): Promise<readonly (string | undefined)[]> {
-  if (groupIds.length === 0) return [];
-  const groups = groupIds.map((name) => ({ type: 'group', name }) as const);
-  return (await admin.describeConfigs(groups, [SETTING])).map(({ entries, error }) => {
-    if (error !== undefined) throw error;
-    return entries.find(({ name }) => name === SETTING)?.value || undefined;
-  });
-}
 
 /** Whether the topic of a dead letter's record was deleted. Its `origin` can then name another record. */
 export type IsTopicDeleted = (letter: Pick<DeadLetter, 'origin' | 'topicId'>) => boolean;
@@ -61,7 +46,7 @@ export async function readDeadLetters(
   visit: (letter: DeadLetter) => void,
 ): Promise<void> {
   const partitions = await withAdmin(context.cluster, async (admin) => {
-    const [topic] = await deadLetterTopics(admin, [groupId]);
+    const [topic] = await admin.deadLetters.topics([groupId]);
     if (topic === undefined) throw noTopic(groupId);
     const { partitions: all } = await admin.describeTopic(topic);
     return all.map(({ partition }) => ({ topic, partition }));
@@ -91,17 +76,15 @@ export async function readDeadLetters(
 }
 
 function letterOf(copy: ConsumerRecord<Uint8Array, Uint8Array>, groupId: string): DeadLetter | undefined {
-  // With earlier versions, a record that has died twice has the headers of both times.
-  const read = (name: string): string => {
-    const value = copy.headers.findLast(({ key }) => key === PREFIX + name)?.value;
-    return value == null ? '' : Buffer.from(value).toString();
-  };
-  if (read('group') !== groupId) return undefined;
+  const { topic, partition, offset, topicId, deliveryCount, message, ...headers } = readDeadLetterHeaders(
+    copy.headers,
+  );
+  if (headers.groupId !== groupId) return undefined;
   return {
-    origin: `${read('topic')}:${read('partition')}:${read('offset')}`,
-    topicId: read('topic.id'),
-    deliveryCount: Number(read('delivery.count')),
-    reason: read('message'),
+    origin: `${topic}:${partition}:${offset}`,
+    topicId,
+    deliveryCount: deliveryCount || 0,
+    reason: message,
     timestampMs: copy.timestampMs,
     copy,
   };

@@ -5,8 +5,9 @@ import { CommandFailure, exitCodes } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { nameOf, partitionRanges } from '../../partition-selection.ts';
-import { deadLetterTopics, deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
+import { nameOf, partitionRanges, type RecordName } from '../../partition-selection.ts';
+import { deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
+import { openCheck } from './open-dead-letters.ts';
 
 interface TopicRow {
   readonly groupId: string;
@@ -15,8 +16,12 @@ interface TopicRow {
   readonly records: number;
 }
 
-type Letter = Omit<DeadLetter, 'copy'>;
-type LetterRow = Letter & { readonly isTopicDeleted: boolean };
+type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordName };
+/** `isOpen`: neither resent nor discarded. Undefined if the brokers cannot tell. */
+type LetterRow = Omit<Letter, 'copy'> & {
+  readonly isTopicDeleted: boolean;
+  readonly isOpen?: boolean | undefined;
+};
 
 const recordText = ({ origin, isTopicDeleted }: LetterRow): string =>
   isTopicDeleted ? `${origin} (deleted topic)` : origin;
@@ -31,6 +36,7 @@ const letterColumns: readonly Column<LetterRow>[] = [
   { header: 'record', cell: recordText },
   { header: 'deliveries', cell: ({ deliveryCount }) => deliveryCount, align: 'right' },
   { header: 'time', cell: ({ timestampMs }) => isoTime(timestampMs) },
+  { header: 'open', cell: ({ isOpen }) => (isOpen === undefined ? '-' : isOpen ? 'yes' : 'no') },
   { header: 'reason', cell: ({ reason }) => reason, optional: true },
 ];
 
@@ -42,24 +48,38 @@ export async function listDeadLetters(
   if (groupId === undefined) return listTopics(context);
   let rows: Letter[] = [];
   let count = 0;
-  await readDeadLetters(context, groupId, ({ origin, topicId, deliveryCount, reason, timestampMs }) => {
+  await readDeadLetters(context, groupId, ({ copy: { topic, partition, offset }, ...letter }) => {
     count += 1;
-    rows.push({ origin, topicId, deliveryCount, reason, timestampMs });
+    rows.push({ ...letter, copy: { topic, partition, offset } });
     if (rows.length >= 2 * num) rows = latest(rows, num);
   });
-  const shown = await withTopicStates(context, latest(rows, num));
+  const shown = await withStates(context, groupId, latest(rows, num));
   await print(context, shown, letterColumns);
   if (count > shown.length) context.io.stderr.write(`the last ${shown.length} of ${count}; more with -n\n`);
   return undefined;
 }
 
-async function withTopicStates(
+function withStates(
   context: CommandContext,
+  groupId: string,
   letters: readonly Letter[],
 ): Promise<readonly LetterRow[]> {
-  const origins = letters.map(({ origin }) => origin);
-  const isDeleted = await withAdmin(context.cluster, (admin) => deletedTopicCheck(admin, origins));
-  return letters.map((letter) => ({ ...letter, isTopicDeleted: isDeleted(letter) }));
+  return withAdmin(context.cluster, async (admin) => {
+    const isDeleted = await deletedTopicCheck(
+      admin,
+      letters.map(({ origin }) => origin),
+    );
+    const isOpen = await openCheck(
+      admin,
+      groupId,
+      letters.map(({ copy }) => copy),
+    );
+    return letters.map(({ copy, ...letter }) => ({
+      ...letter,
+      isTopicDeleted: isDeleted(letter),
+      isOpen: isOpen?.(copy),
+    }));
+  });
 }
 
 const latest = (rows: readonly Letter[], num: number): Letter[] =>
@@ -69,7 +89,7 @@ async function listTopics(context: CommandContext): Promise<undefined> {
   const rows = await withAdmin(context.cluster, async (admin): Promise<readonly TopicRow[]> => {
     const { groups } = await admin.listGroups();
     const groupIds = groups.filter(({ type }) => type === 'share').map((each) => each.groupId);
-    const topics = await deadLetterTopics(admin, groupIds);
+    const topics = await admin.deadLetters.topics(groupIds);
     const used = new Set(topics.filter((topic) => topic !== undefined));
     const described = used.size === 0 ? [] : await admin.describeTopics([...used]);
     const partitions = described.flatMap(({ name: topic, partitions: all }) =>

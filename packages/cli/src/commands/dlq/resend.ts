@@ -1,10 +1,12 @@
 // Implements `tidemark dlq resend`: the group gets the original records again.
 import type { Admin, RecordsToRedeliver, ShareRecordState } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure } from '../../exit.ts';
-import { nameOf, parseRecordName } from '../../partition-selection.ts';
-import { deadLetterTopics, readDeadLetters } from './dead-letters.ts';
+import { nameOf, parseRecordName, type RecordName } from '../../partition-selection.ts';
+import { readDeadLetters } from './dead-letters.ts';
+import { openCheck } from './open-dead-letters.ts';
 
 const COPY_HINT = 'copy its dead letter to the topic, but then all groups get it';
 
@@ -14,8 +16,10 @@ export async function resendDeadLetters(
   { force = false }: { readonly force?: boolean },
 ): Promise<undefined> {
   const named = recordsOf(origins);
-  const records = force ? named : await requireDeadLetters(context, groupId!, named);
+  const letters = new Map<string, RecordName>();
+  const records = force ? named : await requireDeadLetters(context, groupId!, named, letters);
   await withAdmin(context.cluster, async (admin) => {
+    const isTracked = await requireOpen(admin, groupId!, letters);
     // One after the other, so that an error tells which records are left.
     for (const [done, each] of records.entries()) {
       try {
@@ -24,6 +28,7 @@ export async function resendDeadLetters(
       } catch (thrown) {
         throw explained(thrown, groupId!, each, done);
       }
+      if (isTracked) await closeLetters(context, admin, groupId!, each, letters);
     }
   });
   const count = new Set(origins).size;
@@ -34,24 +39,27 @@ export async function resendDeadLetters(
 
 /**
  * The broker delivers any finished record again, so a mistyped offset would repeat a job that has succeeded. So would the dead letter of a former
- * topic with the same name. Returns the records with the IDs of their topics.
+ * topic with the same name. Returns the records with the IDs of their topics, and adds the latest dead letter of each to `letters`.
  */
 async function requireDeadLetters(
   context: CommandContext,
   groupId: string,
   records: readonly RecordsToRedeliver[],
+  letters: Map<string, RecordName>,
 ): Promise<readonly RecordsToRedeliver[]> {
   const missing = new Set(
     records.flatMap(({ topic, partition, offsets }) =>
       offsets.map((offset) => `${topic}:${partition}:${offset}`),
     ),
   );
-  const [topic] = await withAdmin(context.cluster, (admin) => deadLetterTopics(admin, [groupId]));
+  const [topic] = await withAdmin(context.cluster, (admin) => admin.deadLetters.topics([groupId]));
   const topicIds = await withAdmin(context.cluster, (admin) => topicIdsOf(admin, records));
   const former = new Set<string>();
   if (topic !== undefined) {
-    await readDeadLetters(context, groupId, ({ origin, topicId }) => {
-      if (topicId === '' || topicId === topicIds.get(origin.split(':')[0]!)) missing.delete(origin);
+    await readDeadLetters(context, groupId, ({ origin, topicId, copy: { partition, offset } }) => {
+      const isCurrent = topicId === '' || topicId === topicIds.get(origin.split(':')[0]!);
+      if (isCurrent && (missing.delete(origin) || letters.has(origin)))
+        letters.set(origin, { topic, partition, offset });
       else if (missing.has(origin)) former.add(origin);
     });
   }
@@ -72,6 +80,46 @@ async function requireDeadLetters(
     exitCode: exitCodes.notFound,
     hint: topic === undefined ? force : `list them with \`tidemark dlq list ${groupId}\`, or ${force}`,
   });
+}
+
+/** A job that was resent before may have succeeded since. Returns false if the brokers cannot tell. */
+async function requireOpen(
+  admin: Admin,
+  groupId: string,
+  letters: ReadonlyMap<string, RecordName>,
+): Promise<boolean> {
+  const isOpen = letters.size === 0 ? undefined : await openCheck(admin, groupId, [...letters.values()]);
+  if (isOpen === undefined) return false;
+  const closed = [...letters].flatMap(([origin, letter]) => (isOpen(letter) ? [] : [origin]));
+  if (closed.length === 0) return true;
+  throw new CommandFailure(`${closed.join(', ')} was already resent or discarded; no record was sent again`, {
+    exitCode: exitCodes.notFound,
+    hint: 'use --force to resend it anyway',
+  });
+}
+
+/** The records are delivered again, so their dead letters must not be resent with `tidemark queue resend`, too. */
+async function closeLetters(
+  { io }: CommandContext,
+  admin: Admin,
+  groupId: string,
+  record: RecordsToRedeliver,
+  letters: ReadonlyMap<string, RecordName>,
+): Promise<void> {
+  const own = record.offsets.map((offset) => letters.get(`${nameOf(record)}:${offset}`)!);
+  try {
+    for (const partition of new Set(own.map((letter) => letter.partition))) {
+      const offsets = own.filter((letter) => letter.partition === partition).map(({ offset }) => offset);
+      await admin.deadLetters.close(
+        { groupId, topic: own[0]!.topic, partition, sourceTopic: record.topic },
+        'discard',
+        offsets,
+      );
+    }
+  } catch (error) {
+    if (!(error instanceof TidemarkError)) throw error;
+    io.stderr.write(`the dead letters of ${nameOf(record)} are still listed as open: ${error.message}\n`);
+  }
 }
 
 async function topicIdsOf(

@@ -4,7 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { nameOf, type RecordName } from '../../partition-selection.ts';
-import { deadLetterTopics, deletedTopicCheck, readDeadLetters } from '../dlq/dead-letters.ts';
+import { deletedTopicCheck, readDeadLetters } from '../dlq/dead-letters.ts';
 import { memberName } from '../group/group-view.ts';
 
 interface Progress {
@@ -134,7 +134,7 @@ async function deadLetterOf(
   groupId: string,
   { topic, partition, offset }: RecordName,
 ): Promise<ShareGroupProgress['deadLetter']> {
-  const [deadLetterTopic] = await deadLetterTopics(admin, [groupId]);
+  const [deadLetterTopic] = await admin.deadLetters.topics([groupId]);
   if (deadLetterTopic === undefined) return undefined;
   const name = `${topic}:${partition}:${offset}`;
   const isTopicDeleted = await deletedTopicCheck(admin, [name]);

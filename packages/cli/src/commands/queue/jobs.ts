@@ -1,0 +1,137 @@
+// Implements `tidemark queue jobs`, `resend` and `discard`.
+import { jobStates, type JobState, type StoredJob } from '@tidemark/client';
+import { withAdmin } from '../../cluster-access.ts';
+import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
+import { ByteSink } from '../../format/byte-sink.ts';
+import { isoTime, writeJson } from '../../format/output-format.ts';
+import { formatMs } from '../../output/quantity.ts';
+import { renderDocument, renderList, type Column } from '../../output/report.ts';
+import { parseRecordName, type RecordName } from '../../partition-selection.ts';
+import { confirm } from '../confirmation.ts';
+
+interface ListOptions {
+  readonly state?: JobState;
+  readonly num: number;
+  readonly after?: string;
+}
+
+interface CloseOptions {
+  readonly all?: boolean;
+  readonly yes?: boolean;
+}
+
+const recordName = ({ topic, partition, offset }: RecordName): string => `${topic}:${partition}:${offset}`;
+
+/** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
+export function jobRow({ id, state, attempts, worker, lastError, ageMs, dueAt, record }: StoredJob) {
+  const sink = new ByteSink();
+  writeJson({ ...record, timestampMs: 0 }, sink);
+  const content = JSON.parse(Buffer.from(sink.take()).toString()) as Record<string, unknown>;
+  delete content['timestamp'];
+  return {
+    record: recordName(record),
+    id: id ?? null,
+    state,
+    attempts,
+    worker: worker ?? null,
+    lastError: lastError ?? null,
+    ageMs,
+    dueAt: dueAt === undefined ? null : isoTime(dueAt.getTime()),
+    ...content,
+  };
+}
+
+const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
+  { header: 'record', cell: ({ record }) => record },
+  { header: 'id', cell: ({ id }) => id ?? '-' },
+  { header: 'state', cell: ({ state }) => state },
+  { header: 'attempts', cell: ({ attempts }) => attempts, align: 'right' },
+  {
+    header: 'age',
+    cell: ({ state, ageMs }) => (state === 'delayed' ? '-' : formatMs(ageMs)),
+    align: 'right',
+  },
+  { header: 'due', cell: ({ dueAt }) => dueAt ?? '-', optional: true },
+  {
+    header: 'worker',
+    cell: ({ worker }) =>
+      worker?.host === undefined ? (worker?.memberId ?? '-') : `${worker.clientId}@${worker.host}`,
+  },
+  { header: 'error', cell: ({ lastError }) => lastError?.split('\n')[0] ?? '-' },
+];
+
+export async function listJobs(
+  context: CommandContext,
+  [queue]: readonly string[],
+  { state, num: limit, after: last }: ListOptions,
+): Promise<undefined> {
+  if (last !== undefined && state === undefined) throw usageFailure('--after needs --state');
+  const after = last === undefined ? undefined : { record: parseRecordName(last) };
+  const jobs = await withAdmin(context.cluster, async (admin) => {
+    await admin.describeTopic(queue!);
+    const lists: (readonly StoredJob[])[] = [];
+    for (const each of state === undefined ? jobStates : [state]) {
+      const listed = await admin.jobs.list(queue!, each, { limit, after });
+      lists.push(listed);
+      const end = listed.at(-1);
+      if (end === undefined || (await admin.jobs.list(queue!, each, { limit: 1, after: end })).length === 0)
+        continue;
+      context.io.stderr.write(`more ${each} jobs with --state ${each} --after ${recordName(end.record)}\n`);
+    }
+    return lists.flat();
+  });
+  const { width: terminalWidth } = terminalSize(context.io);
+  await write(
+    context.io.stdout,
+    renderList(context.output ?? 'table', jobs.map(jobRow), columns, { terminalWidth }),
+  );
+  return undefined;
+}
+
+export const resendJobs = (
+  context: CommandContext,
+  args: readonly string[],
+  options: CloseOptions,
+): Promise<undefined> => closeJobs(context, 'resend', args, options);
+
+export const discardJobs = (
+  context: CommandContext,
+  args: readonly string[],
+  options: CloseOptions,
+): Promise<undefined> => closeJobs(context, 'discard', args, options);
+
+async function closeJobs(
+  context: CommandContext,
+  action: 'discard' | 'resend',
+  [queue = '', ...names]: readonly string[],
+  { all = false, yes = false }: CloseOptions,
+): Promise<undefined> {
+  const hint = `list the dead jobs with \`tidemark queue jobs ${queue} --state dead\``;
+  if (all === names.length > 0) throw usageFailure('give either records or --all', hint);
+  const records = [...new Set(names)].map((name) => parseRecordName(name, hint));
+  if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
+  const notOpen: string[] = [];
+  const count = await withAdmin(context.cluster, async (admin) => {
+    await admin.describeTopic(queue);
+    if (all) return admin.jobs.closeAll(queue, action);
+    for (const record of records) {
+      if (!(await admin.jobs.close(queue, action, { record }))) notOpen.push(recordName(record));
+    }
+    return records.length - notOpen.length;
+  });
+  const done = action === 'resend' ? 'resent' : 'discarded';
+  const text = `${done} ${count} dead ${count === 1 ? 'job' : 'jobs'} of ${queue}\n`;
+  await write(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', { queue, [done]: count }, () => [text]),
+  );
+  if (notOpen.length === 0) return undefined;
+  throw new CommandFailure(
+    `not a dead job of ${queue}, or already resent or discarded: ${notOpen.join(', ')}`,
+    {
+      exitCode: exitCodes.notFound,
+      hint,
+    },
+  );
+}

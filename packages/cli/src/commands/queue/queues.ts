@@ -1,0 +1,91 @@
+// Implements `tidemark queue list` and `tidemark queue describe`.
+import { jobStates, type Admin, type JobCounts, type JobState, type JobWorker } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import { withAdmin } from '../../cluster-access.ts';
+import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { formatMs } from '../../output/quantity.ts';
+import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
+
+interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
+  readonly name: string;
+  readonly isUpperBound: boolean;
+  readonly oldestWaitingAgeMs: number | null;
+}
+
+const countText = (row: QueueRow, state: JobState): string =>
+  row.isUpperBound && row[state] > 0 && (state === 'waiting' || state === 'dead')
+    ? `<=${row[state]}`
+    : `${row[state]}`;
+const ageText = ({ oldestWaitingAgeMs: ageMs }: QueueRow): string => (ageMs === null ? '-' : formatMs(ageMs));
+
+const queueColumns: readonly Column<QueueRow>[] = [
+  { header: 'queue', cell: ({ name }) => name },
+  ...jobStates.map((state): Column<QueueRow> => ({
+    header: state,
+    cell: (row) => countText(row, state),
+    align: 'right',
+  })),
+  { header: 'oldest', cell: ageText, align: 'right' },
+];
+
+const workerColumns: readonly Column<JobWorker>[] = [
+  { header: 'worker', cell: ({ memberId }) => memberId },
+  { header: 'client', cell: ({ clientId }) => clientId ?? '' },
+  { header: 'host', cell: ({ host }) => host ?? '' },
+];
+
+export async function listQueues(context: CommandContext): Promise<undefined> {
+  const rows = await withAdmin(context.cluster, async (admin) => {
+    const [{ groups, incomplete }, topics] = await Promise.all([admin.listGroups(), admin.listTopics()]);
+    for (const { brokerId, error } of incomplete) {
+      context.io.stderr.write(`queues of broker ${brokerId} may be missing: ${error.message}\n`);
+    }
+    const names = new Set(topics.map(({ name }) => name));
+    const found: QueueRow[] = [];
+    for (const { groupId, type } of groups) {
+      if (type === 'share' && names.has(groupId)) found.push(await rowOf(admin, groupId));
+    }
+    return found;
+  });
+  const { width: terminalWidth } = terminalSize(context.io);
+  await write(
+    context.io.stdout,
+    renderList(context.output ?? 'table', rows, queueColumns, { terminalWidth }),
+  );
+  return undefined;
+}
+
+export async function describeQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
+  const queue = await withAdmin(context.cluster, async (admin) => {
+    await admin.describeTopic(name!);
+    const [deadLetterTopic = null] = await admin.deadLetters.topics([name!]);
+    return { ...(await rowOf(admin, name!)), deadLetterTopic, workers: await workersOf(admin, name!) };
+  });
+  const sections = (wide: boolean): readonly string[] => [
+    renderFields([
+      ['queue', queue.name],
+      ...jobStates.map((state) => [state, countText(queue, state)] as const),
+      ['oldest waiting', ageText(queue)],
+      ['dead-letter topic', queue.deadLetterTopic ?? '-'],
+      ['workers', queue.workers.length],
+    ]),
+    queue.workers.length === 0 ? '' : renderTable(queue.workers, workerColumns, { wide }),
+  ];
+  await write(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
+  return undefined;
+}
+
+async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
+  const { counts, oldestWaitingAgeMs = null } = await admin.jobs.status(name);
+  return { name, ...counts, isUpperBound: counts.isUpperBound ?? false, oldestWaitingAgeMs };
+}
+
+async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker[]> {
+  try {
+    const { members } = await admin.describeGroup(name);
+    return members.map(({ memberId, clientId, clientHost: host }) => ({ memberId, clientId, host }));
+  } catch (error) {
+    if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return [];
+    throw error;
+  }
+}

@@ -1,0 +1,71 @@
+// Declares `tidemark queue ...`.
+import { Argument, Option, type Command } from 'commander';
+import { countArgument, runs, withCluster, type Host } from './command.ts';
+
+const load = () => import('../commands/queue/queues.ts');
+const loadJobs = () => import('../commands/queue/jobs.ts');
+const queue = (): Argument => new Argument('<queue>', 'name of a queue');
+const deadJobs = (): Argument =>
+  new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs, as listed');
+
+export function declareQueue(host: Host, program: Command): void {
+  const queues = program
+    .command('queue')
+    .description('Inspect job queues, and resend or discard their dead jobs');
+
+  runs(
+    host,
+    withCluster(queues.command('list').alias('ls'))
+      .description('List the queues with the number of jobs in each state')
+      .addHelpText(
+        'after',
+        `
+A queue is a topic and the share group with the same name. It is listed once it has had a worker.`,
+      ),
+    async () => (await load()).listQueues,
+  );
+  runs(
+    host,
+    withCluster(queues.command('describe'))
+      .description('Show the number of jobs in each state, and the workers')
+      .addArgument(queue()),
+    async () => (await load()).describeQueue,
+  );
+  runs(
+    host,
+    withCluster(queues.command('jobs'))
+      .description('List jobs with their worker, age and last error')
+      .addArgument(queue())
+      .addOption(
+        new Option('--state <state>', 'only jobs in this state').choices([
+          'waiting',
+          'delayed',
+          'active',
+          'retrying',
+          'dead',
+        ]),
+      )
+      .option('-n, --num <count>', 'at most this many per state', countArgument('--num', 1), 100)
+      .option('--after <record>', 'with --state: continue after this TOPIC:PARTITION:OFFSET'),
+    async () => (await loadJobs()).listJobs,
+  );
+  runs(
+    host,
+    withCluster(queues.command('resend'))
+      .description('Add dead jobs to their queue again, with new attempts')
+      .addArgument(queue())
+      .addArgument(deadJobs())
+      .option('--all', 'all jobs that are dead now'),
+    async () => (await loadJobs()).resendJobs,
+  );
+  runs(
+    host,
+    withCluster(queues.command('discard'))
+      .description('Remove jobs from the list of dead jobs; this cannot be undone')
+      .addArgument(queue())
+      .addArgument(deadJobs())
+      .option('--all', 'all jobs that are dead now')
+      .option('-y, --yes', 'skip the confirmation of --all'),
+    async () => (await loadJobs()).discardJobs,
+  );
+}
