@@ -1,3 +1,6 @@
+// Tests do not use the internet. With this variable, each Node process that they start first loads all certificates, which takes about 80 ms.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 // Fails the test run on unhandled promise rejections.
 process.on('unhandledRejection', (reason) => {
   throw reason instanceof Error ? reason : new Error(String(reason));
