@@ -46,7 +46,10 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * gets the suspects one at a time. Default: false.
    */
   readonly forwardsJobs?: boolean | undefined;
-  /** With `share.acquire.mode=record_limit`, exceeds `max.poll.records` while jobs take less than a few ms. @internal */
+  /**
+   * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 5 ms, fetches 5 ms of work
+   * beyond that limit. Records that have not started after 50 ms are released. Default: false.
+   */
   readonly prefetchesShortJobs?: boolean | undefined;
 }
 

@@ -33,6 +33,8 @@ export interface QueueLoadOptions {
   readonly largeOneIn?: number | undefined;
   /** See `StuckJobGroup`. */
   readonly hasStuckJob?: boolean;
+  /** Most jobs take less than 3 ms, and workers prefetch them like those of a `Queue`. */
+  readonly hasShortJobs?: boolean;
 }
 
 type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
@@ -185,7 +187,14 @@ export class QueueLoad {
 
   #startWorker(): void {
     const start = ++this.#starts;
-    const options = { name: `worker-${start}`, groupId: GROUP, topic: JOBS, isCalm: () => this.#isCalm };
+    const { hasShortJobs = false } = this.#options;
+    const options = {
+      name: `worker-${start}`,
+      groupId: GROUP,
+      topic: JOBS,
+      hasShortJobs,
+      isCalm: () => this.#isCalm,
+    };
     const worker = new QueueWorker(this.#world, this.#network, options, this.#prng.fork(`start ${start}`));
     this.#workers.push(worker);
     worker.start();

@@ -10,6 +10,7 @@ export interface QueueWorkerOptions {
   readonly name: string;
   readonly groupId: string;
   readonly topic: string;
+  readonly hasShortJobs: boolean;
   /** All further jobs succeed. */
   readonly isCalm: () => boolean;
 }
@@ -48,8 +49,9 @@ export class QueueWorker {
         'max.poll.records': 1 + prng.below(20),
         'fetch.max.wait.ms': 300,
         'request.timeout.ms': 1_000,
-        'share.acquire.mode': prng.chance(2) ? 'record_limit' : 'batch_optimized',
+        'share.acquire.mode': prng.chance(2) || options.hasShortJobs ? 'record_limit' : 'batch_optimized',
       },
+      prefetchesShortJobs: options.hasShortJobs,
       onLate: (_job, error) => note('late acknowledgement', error),
       onError: (error) => note('queue error', error),
     });
@@ -82,7 +84,8 @@ export class QueueWorker {
     const prng = this.#prng;
     // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
     const isLong = prng.chance(20) && !this.#options.isCalm();
-    await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : 30));
+    const usualMs = this.#options.hasShortJobs ? 3 : 30;
+    await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : usualMs));
     if (this.#options.isCalm()) return;
     switch (prng.below(16)) {
       case 0:

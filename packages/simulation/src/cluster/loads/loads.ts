@@ -142,8 +142,8 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     keys: [0, 0, 3][prng.below(3)]!,
     largeOneIn: prng.chance(2) ? 3 : undefined,
   };
-  // A third of the runs.
-  return { ...options, hasStuckJob: options.pauseMs % 3 === 0 };
+  // A third and a quarter of the runs.
+  return { ...options, hasStuckJob: options.pauseMs % 3 === 0, hasShortJobs: options.pauseMs % 4 === 0 };
 }
 
 function drawLater(prng: SimPrng): ScheduleLoadOptions {
