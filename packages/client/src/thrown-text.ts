@@ -1,5 +1,6 @@
 // Describes what the application has thrown or passed as a reason. JavaScript can throw anything, and the message of an error need not be text.
 import { inspect } from 'node:util';
+import { TidemarkError } from '@tidemark/core';
 
 /** The message of an error, otherwise the value as text. Never throws. */
 export function thrownText(thrown: unknown): string {
@@ -9,4 +10,28 @@ export function thrownText(thrown: unknown): string {
   } catch {
     return 'an error that cannot be converted to text';
   }
+}
+
+const MAX_CAUSES = 5;
+
+/** `thrownText` with the causes that it does not mention. Node's network errors say little or nothing without them. Never throws. */
+export function failureText(thrown: unknown): string {
+  let text = thrownText(thrown);
+  try {
+    const causes = causesOf(thrown);
+    for (let at = 0; at < Math.min(causes.length, MAX_CAUSES); at++) {
+      const cause = causes[at];
+      const part = cause instanceof TidemarkError ? cause.detail : thrownText(cause);
+      if (!text.includes(part)) text += text === '' ? part : `: ${part}`;
+      causes.push(...causesOf(cause));
+    }
+    return text === '' && thrown instanceof Error ? thrownText(thrown.name) : text;
+  } catch {
+    return text;
+  }
+}
+
+function causesOf(error: unknown): unknown[] {
+  if (error instanceof AggregateError) return error.errors.slice(0, MAX_CAUSES);
+  return error instanceof Error && error.cause !== undefined ? [error.cause] : [];
 }

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { clientConfigs } from '@tidemark/core';
 import { configOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
-import { thrownText } from '../thrown-text.ts';
+import { failureText } from '../thrown-text.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import { SharedClients, type CloseOptions, type ErrorListener } from './shared-clients.ts';
 import { Topic, type TopicOptions } from './topic.ts';
@@ -13,7 +13,7 @@ export interface ConnectOptions extends Pick<
   ClientOptions,
   'channel' | 'clock' | 'config' | 'random' | 'transport'
 > {
-  /** Receives the errors of handlers, and errors of workers, which try again. Default: emits a process warning. */
+  /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
   readonly onError?: ErrorListener | undefined;
 }
 
@@ -35,7 +35,7 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   configOf(clientConfigs, options.config);
   const { onError = warnOfError, ...shared } = options;
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
-  return new Tidemark(new SharedClients({ ...shared, brokers: addresses }, onError));
+  return new Tidemark(new SharedClients({ ...shared, brokers: addresses }, guarded(onError)));
 }
 
 export class Tidemark {
@@ -79,5 +79,14 @@ export class Tidemark {
 
 const warnOfError: ErrorListener = (error, record) => {
   const place = record === undefined ? '' : `${record.topic}:${record.partition}:${record.offset}: `;
-  process.emitWarning(place + thrownText(error), 'TidemarkWarning');
+  process.emitWarning(place + failureText(error), 'TidemarkWarning');
 };
+
+/** A failing logger must not stop a worker or change the outcome of a job. */
+function guarded(listener: (...args: Parameters<ErrorListener>) => unknown): ErrorListener {
+  return (error, record) => {
+    new Promise((resolve) => resolve(listener(error, record))).catch((thrown: unknown) =>
+      warnOfError(`onError has failed (${failureText(thrown)}) for: ${failureText(error)}`, record),
+    );
+  };
+}

@@ -2,7 +2,7 @@
 import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import { DEAD_LETTER_HEADER_PREFIX as PREFIX, isScheduleHeader, type RecordHeader } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { thrownText } from '../thrown-text.ts';
+import { failureText } from '../thrown-text.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { Write } from './transaction-buffer.ts';
 
@@ -20,7 +20,7 @@ export function deadLetter(
     group,
     'delivery.count': attempt,
     reason: error instanceof UnrecoverableError ? 'rejected' : 'deliveries exhausted',
-    message: thrownText(error).slice(0, MAX_MESSAGE_CHARACTERS),
+    message: failureText(error).slice(0, MAX_MESSAGE_CHARACTERS),
   }).map(([name, value]) => ({ key: PREFIX + name, value: encodeUtf8(String(value)) }));
   const own = record.headers.filter(({ key }) => !origin.some((header) => header.key === key));
   return {

@@ -2,7 +2,7 @@
 // has the name of the error.
 import { decodeUtf8 } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { thrownText } from '../thrown-text.ts';
+import { failureText, thrownText } from '../thrown-text.ts';
 import { DataFormat } from './data-format.ts';
 
 const ERROR_HEADER = 'tidemark.error';
@@ -33,7 +33,10 @@ export function resultReply(queue: string, result: unknown): Reply {
 }
 
 export function errorReply(queue: string, error: unknown): Reply {
-  const { value } = resultReply(queue, thrownText(error).slice(0, MAX_MESSAGE_CHARACTERS));
+  const { value } = resultReply(
+    queue,
+    (thrownText(error) || failureText(error)).slice(0, MAX_MESSAGE_CHARACTERS),
+  );
   return { value, headers: { [ERROR_HEADER]: error instanceof Error ? thrownText(error.name) : 'Error' } };
 }
 

@@ -4,7 +4,7 @@ import type { Job } from '../queue/job.ts';
 import { QueueConsumer } from '../queue/queue-consumer.ts';
 import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
-import { thrownText } from '../thrown-text.ts';
+import { failureText } from '../thrown-text.ts';
 import type { DataFormat } from './data-format.ts';
 import { errorReply, resultReply, type Reply } from './job-results.ts';
 import { UnrecoverableError } from './retries.ts';
@@ -95,7 +95,7 @@ export class QueueWorker<T> implements WorkerLoop {
     try {
       await this.#callHandler(job);
     } catch (error) {
-      if (error instanceof UnrecoverableError) void job.reject({ reason: thrownText(error) });
+      if (error instanceof UnrecoverableError) void job.reject({ reason: failureText(error) });
       throw error;
     }
   }
@@ -110,7 +110,7 @@ export class QueueWorker<T> implements WorkerLoop {
       if (job.wasInterrupted) throw error;
       this.#clients.onError(error, job.record);
       const isDelivered = await this.#reply(job, errorReply(queue, error)).catch(() => false);
-      if (!isDelivered) void job.reject({ reason: thrownText(error) });
+      if (!isDelivered) void job.reject({ reason: failureText(error) });
     }
   }
 

@@ -2,7 +2,7 @@
 import { TidemarkError } from '@tidemark/core';
 import type { HandlerResult } from '../handler-result.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
-import { thrownText } from '../thrown-text.ts';
+import { failureText } from '../thrown-text.ts';
 import type { Job } from './job.ts';
 
 export interface QueueRunOptions {
@@ -69,7 +69,7 @@ async function handle<K, V>(
     // Not awaited, so that the results of several jobs are sent together.
     if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
   } catch (error) {
-    if (!job.isAcknowledged) void job.fail({ reason: thrownText(error) });
+    if (!job.isAcknowledged) void job.fail({ reason: failureText(error) });
     onError(error, job);
   }
 }
