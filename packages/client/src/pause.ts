@@ -46,6 +46,11 @@ export async function settledWithin(
   timer?.cancel();
 }
 
+/** Resolves when all promises are settled, or on abort. */
+export async function settledUntil(promises: Iterable<Promise<unknown>>, signal: AbortSignal): Promise<void> {
+  await unlessAborted(Promise.allSettled(promises), signal).catch(() => undefined);
+}
+
 export function abortReason(signal: AbortSignal): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new Error('aborted', { cause: reason });

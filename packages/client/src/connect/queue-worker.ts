@@ -5,6 +5,7 @@ import { QueueConsumer } from '../queue/queue-consumer.ts';
 import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import { failureText } from '../thrown-text.ts';
+import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
 import { errorReply, resultReply, type Reply } from './job-results.ts';
 import { UnrecoverableError } from './retries.ts';
@@ -82,8 +83,8 @@ export class QueueWorker<T> implements WorkerLoop {
     );
   }
 
-  close(timeoutMs: number): Promise<void> {
-    return this.#consumer.close({ timeoutMs });
+  close(timeout: AbortSignal): Promise<void> {
+    return this.#consumer.closeAfter(timeout, CLEAN_UP_MS);
   }
 
   #callHandler(job: LockedJob): unknown {

@@ -2,11 +2,12 @@
 // still write.
 import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { pause, settledWithin } from '../pause.ts';
+import { pause, settledUntil } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { CLEAN_UP_MS, Closing } from './closing.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
 import { TransactionBuffer, type Write } from './transaction-buffer.ts';
@@ -16,7 +17,7 @@ import { TransactionWriter } from './transaction-writer.ts';
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
 
 export interface CloseOptions {
-  /** How long to wait for running handlers. Default: `'30s'`. */
+  /** How long to wait for running handlers. A further call can shorten it. Default: `'30s'`. */
   readonly timeout?: Duration | undefined;
 }
 
@@ -30,7 +31,8 @@ export interface Worker {
 export interface WorkerLoop {
   /** Is called again after it has rejected. */
   run(closing: AbortSignal): Promise<void>;
-  close(timeoutMs: number): Promise<void>;
+  /** Waits for running handlers until `timeout` is aborted. */
+  close(timeout: AbortSignal): Promise<void>;
 }
 
 const closeOptions = knownProperties<CloseOptions>({ timeout: true });
@@ -43,11 +45,11 @@ export class SharedClients {
   readonly provisioner: Provisioner;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
-  readonly #workers = new Set<Worker>();
+  readonly #workers = new Set<Closing>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
+  readonly #closing: Closing;
   #producer: Producer | undefined;
-  #closing: Promise<void> | undefined;
   /** The workers have ended. */
   #isClosed = false;
 
@@ -57,6 +59,7 @@ export class SharedClients {
     this.onError = onError;
     this.provisioner = new Provisioner(options);
     this.#transactions = new TransactionWriter(options, 'tidemark');
+    this.#closing = new Closing(this.clock, (timeout) => this.#close(timeout));
   }
 
   /** Serializes the record at once. Records are sent in the order of the calls. */
@@ -103,25 +106,22 @@ export class SharedClients {
   }
 
   startWorker(create: () => WorkerLoop): Worker {
-    if (this.#closing !== undefined) throw closedError();
+    if (this.#closing.hasBegun) throw closedError();
     const loop = create();
-    const closing = new AbortController();
-    let closed: Promise<void> | undefined;
-    const worker: Worker = {
-      close: async (options = {}) => {
-        const timeoutMs = closeTimeoutMs(options);
-        closing.abort();
-        await (closed ??= loop.close(timeoutMs));
-        this.#workers.delete(worker);
-      },
-    };
-    this.#workers.add(worker);
-    void this.#keepRunning(loop, closing.signal);
-    return worker;
+    const stop = new AbortController();
+    const closing: Closing = new Closing(this.clock, async (timeout) => {
+      stop.abort();
+      await loop.close(timeout);
+      this.#workers.delete(closing);
+    });
+    this.#workers.add(closing);
+    void this.#keepRunning(loop, stop.signal);
+    return { close: async (options = {}) => closing.within(closeTimeoutMs(options)) };
   }
 
   async close(options: CloseOptions): Promise<void> {
-    await (this.#closing ??= this.#close(closeTimeoutMs(options)));
+    const timeoutMs = closeTimeoutMs(options);
+    await Promise.all([...this.#workers, this.#closing].map((each) => each.within(timeoutMs)));
   }
 
   #createProducer(): Producer {
@@ -145,16 +145,14 @@ export class SharedClients {
     }
   }
 
-  async #close(timeoutMs: number): Promise<void> {
-    const endMs = this.clock.monotonicMs() + timeoutMs;
-    const leftMs = (): number => Math.max(0, endMs - this.clock.monotonicMs());
-    await Promise.all([...this.#workers].map((worker) => worker.close({ timeout: timeoutMs })));
+  async #close(timeout: AbortSignal): Promise<void> {
+    await Promise.all([...this.#workers].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
-    await settledWithin(this.clock, this.#calls, leftMs());
+    await settledUntil(this.#calls, timeout);
     await Promise.all([
       this.provisioner.close(),
-      this.#producer?.close({ timeoutMs: leftMs() }),
-      this.#transactions.close(leftMs()),
+      this.#producer?.close({ timeoutMs: CLEAN_UP_MS }),
+      this.#transactions.close(CLEAN_UP_MS),
       ...[...this.#requesters.values()].map((requester) => requester.close()),
     ]);
   }

@@ -6,8 +6,9 @@ import { retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
-import { settledWithin } from '../pause.ts';
+import { settledUntil } from '../pause.ts';
 import { stringDeserializer } from '../serializers.ts';
+import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
 import { deadLetter } from './dead-letter.ts';
 import { once } from './provisioner.ts';
@@ -112,13 +113,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  async close(timeoutMs: number): Promise<void> {
-    const { clock } = this.#clients;
-    const endMs = clock.monotonicMs() + timeoutMs;
-    const leftMs = (): number => Math.max(0, endMs - clock.monotonicMs());
-    await settledWithin(clock, [this.#round], timeoutMs);
-    await this.#writer.close(leftMs());
-    await this.#consumer.close({ timeoutMs: leftMs() });
+  async close(timeout: AbortSignal): Promise<void> {
+    await settledUntil([this.#round], timeout);
+    await this.#writer.close(CLEAN_UP_MS);
+    await this.#consumer.close({ timeoutMs: CLEAN_UP_MS });
   }
 
   async #poll(signal: AbortSignal): Promise<readonly SourceRecord[]> {

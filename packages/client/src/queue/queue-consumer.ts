@@ -8,7 +8,7 @@ import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { RefusedTopics } from '../metadata/refused-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
-import { settledWithin } from '../pause.ts';
+import { settledUntil, settledWithin } from '../pause.ts';
 import { Replies, type ReplyOptions } from '../request/replies.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
@@ -177,7 +177,20 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
    * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
    */
   close({ timeoutMs = CLOSE_TIMEOUT_MS }: QueueCloseOptions = {}): Promise<void> {
-    this.#closing ??= this.#close(timeoutMs);
+    const { clock } = this.#wiring;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
+    this.#closing ??= this.#close((work) => settledWithin(clock, work, timeoutMs), leftMs);
+    return this.#closing;
+  }
+
+  /** Like `close`, but waits for jobs until `timeout` is aborted. Each further step may take `stepMs`. @internal */
+  closeAfter(timeout: AbortSignal, stepMs: number): Promise<void> {
+    const wait = async (work: readonly Promise<void>[]): Promise<void> => {
+      await settledUntil(work, timeout);
+      if (!timeout.aborted) await settledUntil([this.#acknowledger.idle(Infinity)], timeout);
+    };
+    this.#closing ??= this.#close(wait, () => stepMs);
     return this.#closing;
   }
 
@@ -196,13 +209,11 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     }
   }
 
-  async #close(timeoutMs: number): Promise<void> {
-    const { clock, metadata, connections } = this.#wiring;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
+  async #close(wait: (work: readonly Promise<void>[]) => Promise<void>, leftMs: () => number): Promise<void> {
+    const { metadata, connections } = this.#wiring;
     this.#wake();
     this.#unknown.want([]);
-    await settledWithin(clock, [this.#fetcher.close(), ...this.#runs], leftMs());
+    await wait([this.#fetcher.close(), ...this.#runs]);
     await this.#acknowledger.idle(leftMs());
     for (const job of this.#open) job.abandon('the consumer was closed before the job had ended');
     await this.#acknowledger.leave(this.#fetcher.usedAddresses, leftMs());

@@ -107,7 +107,8 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   async #close(): Promise<void> {
     for (const id of [...this.#pending.keys()]) this.#settle(id)?.reject(closed());
-    await Promise.all([this.#producer.close(), this.#consumer.close(), this.#admin?.close()]);
+    // No caller waits for the requests that are not stored yet.
+    await Promise.all([this.#producer.close({ timeoutMs: 0 }), this.#consumer.close(), this.#admin?.close()]);
   }
 
   async #send(record: ProducerRecord<K, V>, id: string, expiresAtMs: number): Promise<void> {
