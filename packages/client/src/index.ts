@@ -34,8 +34,8 @@ export type { SendOptions } from './connect/record-options.ts';
 export { UnrecoverableError } from './connect/retries.ts';
 export type { RetryOptions } from './connect/retries.ts';
 export type { CloseOptions, ErrorListener, Worker } from './connect/shared-clients.ts';
-export type { Topic, TopicOptions } from './connect/topic.ts';
-export type { TopicEvent } from './connect/topic-processor.ts';
+export type { Topic, TopicOptions, TopicProcessOptions } from './connect/topic.ts';
+export type { TopicEvent } from './connect/topic-event.ts';
 export type { TransactionBuffer } from './connect/transaction-buffer.ts';
 
 export { Producer } from './producer/producer.ts';

@@ -10,6 +10,7 @@ import type { DataFormat } from './data-format.ts';
 import { errorReply, resultReply, type Reply } from './job-results.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
+import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 
 type LockedJob = Job<string, Uint8Array>;
 
@@ -43,7 +44,7 @@ export interface QueueWorkerOptions<T> {
   readonly format: DataFormat<T>;
   readonly handler: (job: QueueJob<T>) => unknown;
   readonly concurrency: number;
-  readonly maxProcessingMs: number | undefined;
+  readonly maxProcessingMs: number;
   readonly setUp: () => Promise<void>;
 }
 
@@ -51,11 +52,13 @@ export class QueueWorker<T> implements WorkerLoop {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
   readonly #consumer: QueueConsumer<string>;
+  readonly #limit: TimeLimit;
 
   constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
     const { queue, concurrency, maxProcessingMs } = options;
     this.#clients = clients;
     this.#options = options;
+    this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
     this.#consumer = new QueueConsumer<string>({
       ...clients.options,
       groupId: queue,
@@ -83,19 +86,21 @@ export class QueueWorker<T> implements WorkerLoop {
     );
   }
 
-  close(timeout: AbortSignal): Promise<void> {
-    return this.#consumer.closeAfter(timeout, CLEAN_UP_MS);
+  async close(timeout: AbortSignal): Promise<void> {
+    await this.#consumer.closeAfter(timeout, CLEAN_UP_MS);
+    this.#limit.close();
   }
 
   #callHandler(job: LockedJob): unknown {
     const { handler, format } = this.#options;
-    return handler(new QueueJob(job, format.decode(job.record.valueBytes)));
+    return this.#limit.apply(handler(new QueueJob(job, format.decode(job.record.valueBytes))));
   }
 
   async #process(job: LockedJob): Promise<void> {
     try {
       await this.#callHandler(job);
     } catch (error) {
+      if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       if (error instanceof UnrecoverableError) void job.reject({ reason: failureText(error) });
       throw error;
     }
@@ -108,10 +113,11 @@ export class QueueWorker<T> implements WorkerLoop {
       const result = await this.#callHandler(job);
       if (!job.wasInterrupted) await this.#reply(job, resultReply(queue, result));
     } catch (error) {
-      if (job.wasInterrupted) throw error;
+      if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
+      else if (job.wasInterrupted) throw error;
       this.#clients.onError(error, job.record);
       const isDelivered = await this.#reply(job, errorReply(queue, error)).catch(() => false);
-      if (!isDelivered) void job.reject({ reason: failureText(error) });
+      void (isDelivered ? job.accept() : job.reject({ reason: failureText(error) }));
     }
   }
 

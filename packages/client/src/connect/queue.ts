@@ -16,6 +16,7 @@ import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
+import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { Write } from './transaction-buffer.ts';
 
 /** `attempts`, `backoff` and `deadLetterTopic` are stored in the cluster, and apply to all jobs and workers of the queue. */
@@ -39,11 +40,9 @@ export interface QueueRequestOptions extends Pick<AddOptions, 'headers' | 'key' 
   readonly timeout?: Duration | undefined;
 }
 
-export interface ProcessOptions {
+export interface ProcessOptions extends TimeLimitOptions {
   /** How many jobs this worker runs at the same time. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** How long the lock of a job is renewed. When it then expires, the job's signal is aborted, and the attempt has failed. Default: `'1h'`. */
-  readonly maxProcessingTime?: Duration | undefined;
 }
 
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
@@ -179,9 +178,9 @@ export class Queue<T = unknown, R = unknown> {
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
     requireKnown('process', processOptions, options);
     requireHandler(handler, 'process(handler, options)');
-    const { concurrency = 1, maxProcessingTime = '1h' } = options;
+    const { concurrency = 1 } = options;
     requireWhole('concurrency', concurrency, 1);
-    const maxProcessingMs = durationMs('maxProcessingTime', maxProcessingTime);
+    const maxProcessingMs = timeLimitMs(options);
     const worker = {
       queue: this.name,
       format: this.#format,

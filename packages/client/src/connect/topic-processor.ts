@@ -2,7 +2,7 @@
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
 // for its next attempt stops only its own partition.
-import { retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
+import { MAX_TIMER_MS, retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
@@ -14,22 +14,12 @@ import { deadLetter } from './dead-letter.ts';
 import { once } from './provisioner.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
-import { MAX_TRANSACTION_BYTES, TransactionBuffer, type Write } from './transaction-buffer.ts';
+import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
+import { TopicEvent } from './topic-event.ts';
+import { MAX_TRANSACTION_BYTES, type Write } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
 type SourceRecord = ConsumerRecord<string, Uint8Array>;
-
-/** What the handler of a topic receives. */
-export interface TopicEvent<T> {
-  readonly data: T;
-  readonly key: string | undefined;
-  /** 1 for the first attempt. */
-  readonly attempt: number;
-  /** The record, with its headers, partition and offset. */
-  readonly record: ConsumerRecord<string, Uint8Array>;
-  /** Pass it to `Queue.add` and `Topic.send`. Without it, they write at once, also if the attempt fails. */
-  readonly transaction: TransactionBuffer;
-}
 
 export interface TopicProcessorOptions<T> {
   readonly topic: string;
@@ -39,6 +29,7 @@ export interface TopicProcessorOptions<T> {
   readonly attempts: number;
   readonly retries: RetryPolicy;
   readonly deadLetterTopic: string;
+  readonly maxProcessingMs: number;
   readonly setUp: () => Promise<void>;
 }
 
@@ -60,6 +51,8 @@ const MAX_ROUND_RECORDS = 500;
 /** Limits the delay of results and rebalances. */
 const MAX_ROUND_MS = 1_000;
 const POLL_MS = 60_000;
+/** The time for the commits of a round, after which the worker loses its partitions. */
+const MAX_COMMIT_MS = 300_000;
 /** Errors of a commit that one of its records has caused, and that will occur again. */
 const RECORD_ERRORS: ReadonlySet<string> = new Set([
   'INVALID_RECORD',
@@ -73,6 +66,7 @@ export class TopicProcessor<T> implements WorkerLoop {
   readonly #options: TopicProcessorOptions<T>;
   readonly #consumer: Consumer<string>;
   readonly #writer: TransactionWriter;
+  readonly #limit: TimeLimit;
   readonly #setUpDeadLetters: () => Promise<void>;
   /** By partition. */
   readonly #failures = new Map<number, Failure>();
@@ -80,6 +74,7 @@ export class TopicProcessor<T> implements WorkerLoop {
   /** This many records are committed one by one, to find the one whose writes a broker rejects. */
   #singleRounds = 0;
   #round: Promise<void> = Promise.resolve();
+  #running: TopicEvent<T> | undefined;
   #isSubscribed = false;
   #lastPollError: unknown;
 
@@ -94,11 +89,13 @@ export class TopicProcessor<T> implements WorkerLoop {
         'auto.offset.reset': 'earliest',
         'isolation.level': 'read_committed',
         'enable.auto.commit': false,
+        'max.poll.interval.ms': Math.min(options.maxProcessingMs + MAX_COMMIT_MS, MAX_TIMER_MS),
       },
       keyDeserializer: stringDeserializer,
       onError: (error) => clients.onError(error),
     });
     this.#writer = new TransactionWriter(clients.options, options.group);
+    this.#limit = new TimeLimit(clients.clock, options.maxProcessingMs);
     this.#setUpDeadLetters = once(() => clients.provisioner.ensureDeadLetterTopic(options.deadLetterTopic));
   }
 
@@ -115,7 +112,11 @@ export class TopicProcessor<T> implements WorkerLoop {
 
   async close(timeout: AbortSignal): Promise<void> {
     await settledUntil([this.#round], timeout);
-    await this.#writer.close(CLEAN_UP_MS);
+    this.#limit.close();
+    // The writer commits nothing after this call, so the handler may stop early.
+    const writerClosed = this.#writer.close(CLEAN_UP_MS);
+    this.#running?.abort(new TidemarkError('INVALID_REQUEST', 'the worker is closed'));
+    await writerClosed;
     await this.#consumer.close({ timeoutMs: CLEAN_UP_MS });
   }
 
@@ -184,22 +185,20 @@ export class TopicProcessor<T> implements WorkerLoop {
     let failure = this.#failureOf(record);
     if (failure === undefined || !this.#isFinal(failure)) {
       const attempt = (failure?.attempt ?? 0) + 1;
-      const transaction = new TransactionBuffer();
       try {
-        const event = {
-          data: format.decode(record.valueBytes),
-          key: record.key ?? undefined,
-          attempt,
-          record,
-          transaction,
-        };
-        const { writes } = await transaction.collect(() => handler(event));
+        const event = new TopicEvent(record, format.decode(record.valueBytes), attempt);
+        const { transaction } = event;
+        this.#running = event;
+        const { writes } = await transaction.collect(() => this.#limit.apply(handler(event)));
         for (const write of writes) round.writes.push(write);
         round.sizeBytes += transaction.sizeBytes;
         round.records.push(record);
         return true;
       } catch (error) {
+        if (error instanceof TimeLimitExceeded) this.#running?.abort(error);
         failure = this.#failed(record, attempt, error);
+      } finally {
+        this.#running = undefined;
       }
     }
     if (this.#isFinal(failure)) {

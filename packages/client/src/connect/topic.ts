@@ -6,12 +6,16 @@ import { once } from './provisioner.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
 import { defaultDeadLetterTopic, MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
-import { TopicProcessor, type TopicEvent } from './topic-processor.ts';
+import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
+import type { TopicEvent } from './topic-event.ts';
+import { TopicProcessor } from './topic-processor.ts';
 
 export interface TopicOptions<T> extends FormatOptions<T> {
   /** Applies when the topic is created. Each partition is processed by one worker of a group. Default: `num.partitions` of the cluster. */
   readonly partitions?: number | undefined;
 }
+
+export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {}
 
 const topicOptions = knownProperties<TopicOptions<never>>({
   partitions: true,
@@ -25,10 +29,11 @@ const sendOptions = knownProperties<SendOptions>({
   at: true,
   transaction: true,
 });
-const processOptions = knownProperties<RetryOptions>({
+const processOptions = knownProperties<TopicProcessOptions>({
   attempts: true,
   backoff: true,
   deadLetterTopic: true,
+  maxProcessingTime: true,
 });
 
 /** `T` is the type of the records' data. Invalid options fail with INVALID_REQUEST. */
@@ -65,7 +70,11 @@ export class Topic<T = unknown> {
    * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record becomes
    * a dead letter, and the partition continues. Attempts are counted in memory.
    */
-  process(group: string, handler: (event: TopicEvent<T>) => unknown, options: RetryOptions = {}): Worker {
+  process(
+    group: string,
+    handler: (event: TopicEvent<T>) => unknown,
+    options: TopicProcessOptions = {},
+  ): Worker {
     requireHandler(handler, 'process(group, handler, options)');
     requireName('group', group, defaultDeadLetterTopic(''));
     requireKnown('process', processOptions, options);
@@ -80,6 +89,7 @@ export class Topic<T = unknown> {
       attempts,
       retries: retryPolicy(backoff),
       deadLetterTopic,
+      maxProcessingMs: timeLimitMs(options),
       setUp: this.#setUp,
     };
     return this.#clients.startWorker(() => new TopicProcessor(this.#clients, processor));

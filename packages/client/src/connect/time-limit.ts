@@ -1,0 +1,70 @@
+// Gives up handlers that take too long. JavaScript cannot stop them, so the worker only stops waiting: one that never returns would otherwise occupy
+// it until the process ends.
+import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
+import { durationMs, type Duration } from './duration.ts';
+
+export interface TimeLimitOptions {
+  /**
+   * After this time, the handler's signal is aborted, the attempt has failed, and the worker continues without waiting for the handler.
+   * Default: `'1h'`.
+   */
+  readonly maxProcessingTime?: Duration | undefined;
+}
+
+export class TimeLimitExceeded extends TidemarkError {}
+
+/** Throws INVALID_REQUEST. */
+export function timeLimitMs({ maxProcessingTime = '1h' }: TimeLimitOptions): number {
+  const ms = durationMs('maxProcessingTime', maxProcessingTime);
+  if (ms > 0) return ms;
+  throw new TidemarkError('INVALID_REQUEST', "maxProcessingTime is 0; use a longer time, such as '1h'");
+}
+
+type Reject = (error: TimeLimitExceeded) => void;
+
+export class TimeLimit {
+  readonly #clock: Clock;
+  readonly #limitMs: number;
+  /** The deadlines of the running handlers, in ascending order. They share a timer. */
+  readonly #running = new Map<Reject, number>();
+  readonly #timer: DeadlineTimer;
+  #isClosed = false;
+
+  constructor(clock: Clock, limitMs: number) {
+    this.#clock = clock;
+    this.#limitMs = limitMs;
+    this.#timer = new DeadlineTimer(clock, () => this.#expire());
+  }
+
+  /** Takes what a handler has returned. A promise is replaced by one that rejects with `TimeLimitExceeded` when the time is over. */
+  apply(result: unknown): unknown {
+    if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return result;
+    return new Promise((resolve, reject) => {
+      const deadlineMs = this.#clock.monotonicMs() + this.#limitMs;
+      this.#running.set(reject, deadlineMs);
+      if (!this.#isClosed) this.#timer.setAt(deadlineMs);
+      const handled = Promise.resolve(result);
+      const end = (): void => void this.#running.delete(reject);
+      handled.then(end, end);
+      handled.then(resolve, reject);
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer.cancel();
+  }
+
+  #expire(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [reject, deadlineMs] of this.#running) {
+      if (deadlineMs > nowMs) {
+        this.#timer.setAt(deadlineMs);
+        return;
+      }
+      this.#running.delete(reject);
+      const text = `the handler took longer than ${this.#limitMs} ms (maxProcessingTime)`;
+      reject(new TimeLimitExceeded('REQUEST_TIMED_OUT', text));
+    }
+  }
+}
