@@ -1,7 +1,7 @@
 // Implements `Topic.process`: reads records, calls the handler for each, and commits its writes together with the offsets, several records at a time.
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
-// for its next attempt stops only its own partition.
+// for its next attempt stops only its own partition. Attempts outlast the process; see offset-notes.ts.
 import { MAX_TIMER_MS, retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
@@ -11,6 +11,7 @@ import { stringDeserializer } from '../serializers.ts';
 import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
 import { deadLetter } from './dead-letter.ts';
+import { noted, noteOf, type OffsetNote } from './offset-notes.ts';
 import { once } from './provisioner.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
@@ -44,8 +45,12 @@ interface Failure {
 interface Round {
   readonly records: SourceRecord[];
   readonly writes: Write[];
+  /** For the records that wait for another attempt. */
+  readonly notes: OffsetToCommit[];
   sizeBytes: number;
 }
+
+const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 0 });
 
 const MAX_ROUND_RECORDS = 500;
 /** Limits the delay of results and rebalances. */
@@ -60,6 +65,14 @@ const RECORD_ERRORS: ReadonlySet<string> = new Set([
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
 ]);
+/** Errors of a commit after which another member processes the records. */
+const REBALANCE_ERRORS: ReadonlySet<string> = new Set([
+  'FENCED_MEMBER_EPOCH',
+  'ILLEGAL_GENERATION',
+  'REBALANCE_IN_PROGRESS',
+  'STALE_MEMBER_EPOCH',
+  'UNKNOWN_MEMBER_ID',
+]);
 
 export class TopicProcessor<T> implements WorkerLoop {
   readonly #clients: SharedClients;
@@ -71,8 +84,11 @@ export class TopicProcessor<T> implements WorkerLoop {
   /** By partition. */
   readonly #failures = new Map<number, Failure>();
   readonly #pausedUntilMs = new Map<number, number>();
-  /** This many records are committed one by one, to find the one whose writes a broker rejects. */
-  #singleRounds = 0;
+  /**
+   * Records up to this offset are committed one by one, to find the one that crashes the process or whose writes a broker rejects. Missing until the
+   * first round in the partition.
+   */
+  readonly #suspectsTo = new Map<number, number>();
   #round: Promise<void> = Promise.resolve();
   #running: TopicEvent<T> | undefined;
   #isSubscribed = false;
@@ -104,7 +120,6 @@ export class TopicProcessor<T> implements WorkerLoop {
     while (!closing.aborted) {
       const records = await this.#poll(closing);
       if (records.length === 0) continue;
-      this.#singleRounds = Math.max(0, this.#singleRounds - 1);
       this.#round = this.#process(records, closing);
       await this.#round;
     }
@@ -121,11 +136,20 @@ export class TopicProcessor<T> implements WorkerLoop {
   }
 
   async #poll(signal: AbortSignal): Promise<readonly SourceRecord[]> {
-    if (!this.#isSubscribed) this.#consumer.subscribe([this.#options.topic]);
+    if (!this.#isSubscribed) {
+      this.#consumer.subscribe([this.#options.topic], {
+        onAssigned: (partitions) => {
+          for (const { partition } of partitions) this.#suspectsTo.delete(partition);
+        },
+      });
+    }
     this.#isSubscribed = true;
-    const maxRecords = this.#singleRounds > 0 ? 1 : MAX_ROUND_RECORDS;
     try {
-      return await this.#consumer.poll({ maxRecords, timeoutMs: this.#resumeDue(), signal });
+      return await this.#consumer.poll({
+        maxRecords: MAX_ROUND_RECORDS,
+        timeoutMs: this.#resumeDue(),
+        signal,
+      });
     } catch (error) {
       // The error of a partition is thrown once. One that has ended the membership is thrown until the consumer subscribes anew.
       if (error === this.#lastPollError) {
@@ -151,32 +175,92 @@ export class TopicProcessor<T> implements WorkerLoop {
     return waitMs;
   }
 
+  /** Records that are not processed are read again. */
   async #process(records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
-    const round: Round = { records: [], writes: [], sizeBytes: 0 };
+    const { clock } = this.#clients;
+    let round = newRound();
     try {
-      await this.#fill(round, records, closing);
-      if (round.records.length > 0) await this.#commit(round);
+      const stopped = await this.#takeOver(records);
+      const endMs = clock.monotonicMs() + MAX_ROUND_MS;
+      for (const record of records) {
+        if (stopped.has(record.partition)) continue;
+        const isOver =
+          closing.aborted || clock.monotonicMs() >= endMs || round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
+        const isSuspect = !isOver && record.offset <= this.#suspectsTo.get(record.partition)!;
+        if (isSuspect) {
+          await this.#commit(round);
+          round = newRound();
+          await this.#noteAttempt(record);
+        }
+        if (isOver || !(await this.#attempt(record, round))) {
+          stopped.add(record.partition);
+          this.#consumer.seek(record, record.offset);
+        }
+        if (!isSuspect) continue;
+        await this.#commit(round);
+        round = newRound();
+      }
+      await this.#commit(round);
     } catch (error) {
       this.#consumer.seekToCommitted();
       if (error instanceof TidemarkError && RECORD_ERRORS.has(error.error)) this.#rejected(round, error);
-      // After CommitFailed, another member processes the records.
-      else if (!(error instanceof CommitFailed)) throw error;
+      else if (!(error instanceof CommitFailed && REBALANCE_ERRORS.has(error.error))) throw error;
     }
   }
 
-  /** Records that are not added to the round are read again. */
-  async #fill(round: Round, records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
-    const { clock } = this.#clients;
-    const endMs = clock.monotonicMs() + MAX_ROUND_MS;
-    const stopped = new Set<number>();
+  /** Before the first round in a partition: reads the note of the previous owner, or leaves one. Returns the partitions that wait for a retry. */
+  async #takeOver(records: readonly SourceRecord[]): Promise<Set<number>> {
+    const ranges = new Map<number, { readonly first: SourceRecord; readonly lastOffset: number }>();
     for (const record of records) {
-      if (stopped.has(record.partition)) continue;
-      const isOver =
-        closing.aborted || clock.monotonicMs() >= endMs || round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
-      if (!isOver && (await this.#attempt(record, round))) continue;
-      stopped.add(record.partition);
-      this.#consumer.seek(record, record.offset);
+      const { partition, offset } = record;
+      if (this.#suspectsTo.has(partition)) continue;
+      ranges.set(partition, { first: ranges.get(partition)?.first ?? record, lastOffset: offset });
     }
+    const waiting = new Set<number>();
+    if (ranges.size === 0) return waiting;
+    const taken = [...ranges.values()];
+    const committed = await this.#consumer.committed(taken.map(({ first }) => first));
+    const notes = taken.map(({ first }, at) => noteOf(first, committed[at]));
+    const unnoted = taken.filter((_, at) => notes[at] === undefined);
+    await this.#write(
+      [],
+      unnoted.map(({ first, lastOffset }) => noted(first, { suspectsTo: lastOffset })),
+    );
+    for (const [at, { first }] of taken.entries()) {
+      const delayMs = this.#adopt(first, notes[at]);
+      if (delayMs <= 0) continue;
+      this.#pause(first, delayMs);
+      this.#consumer.seek(first, first.offset);
+      waiting.add(first.partition);
+    }
+    return waiting;
+  }
+
+  /** Returns the time until the record is due, in ms. */
+  #adopt(
+    record: SourceRecord,
+    { suspectsTo, attempts = 0, retryAtMs }: OffsetNote = { suspectsTo: -1 },
+  ): number {
+    const { partition, offset } = record;
+    this.#suspectsTo.set(partition, suspectsTo);
+    this.#failures.delete(partition);
+    if (attempts === 0) return 0;
+    if (retryAtMs === undefined) {
+      const text = `attempt ${attempts} has not ended: its worker crashed, was closed or lost the partition`;
+      this.#failed(record, attempts, new Error(text));
+      return 0;
+    }
+    const error = new Error(`attempt ${attempts} has failed in another worker`);
+    this.#failures.set(partition, { offset, attempt: attempts, error });
+    // The clock of the other worker may be ahead.
+    return Math.min(retryAtMs - this.#clients.clock.wallMs(), retryDelayMs(this.#options.retries, attempts));
+  }
+
+  async #noteAttempt(record: SourceRecord): Promise<void> {
+    const failure = this.#failureOf(record);
+    if (failure !== undefined && this.#isFinal(failure)) return;
+    const suspectsTo = this.#suspectsTo.get(record.partition)!;
+    await this.#write([], [noted(record, { suspectsTo, attempts: (failure?.attempt ?? 0) + 1 })]);
   }
 
   /** Returns false if the record needs another attempt. */
@@ -211,29 +295,38 @@ export class TopicProcessor<T> implements WorkerLoop {
       round.records.push(record);
       return true;
     }
-    this.#consumer.pause([record]);
-    this.#pausedUntilMs.set(
-      record.partition,
-      this.#clients.clock.monotonicMs() + retryDelayMs(retries, failure.attempt),
-    );
+    const delayMs = retryDelayMs(retries, failure.attempt);
+    this.#pause(record, delayMs);
+    const retryAtMs = Math.ceil(this.#clients.clock.wallMs() + delayMs);
+    round.notes.push(noted(record, { suspectsTo: record.offset, attempts: failure.attempt, retryAtMs }));
     return false;
   }
 
-  async #commit({ records, writes }: Round): Promise<void> {
+  #pause(record: SourceRecord, delayMs: number): void {
+    this.#consumer.pause([record]);
+    this.#pausedUntilMs.set(record.partition, this.#clients.clock.monotonicMs() + delayMs);
+  }
+
+  async #commit({ records, writes, notes }: Round): Promise<void> {
     const offsets = new Map<number, OffsetToCommit>();
     for (const { topic, partition, offset, leaderEpoch } of records) {
       offsets.set(partition, { topic, partition, offset: offset + 1, leaderEpoch });
     }
-    await this.#writer.commit(writes, { consumer: this.#consumer, offsets: [...offsets.values()] });
+    for (const note of notes) offsets.set(note.partition, note);
+    await this.#write(writes, [...offsets.values()]);
     for (const { partition, offset } of offsets.values()) {
       if ((this.#failures.get(partition)?.offset ?? Infinity) < offset) this.#failures.delete(partition);
     }
   }
 
+  async #write(writes: readonly Write[], offsets: readonly OffsetToCommit[]): Promise<void> {
+    if (offsets.length > 0) await this.#writer.commit(writes, { consumer: this.#consumer, offsets });
+  }
+
   /** A broker has rejected one of the round's writes. Throws if that is a dead letter: its record must not be skipped. */
   #rejected({ records }: Round, cause: TidemarkError): void {
     if (records.length > 1) {
-      this.#singleRounds = records.length;
+      for (const { partition, offset } of records) this.#suspectsTo.set(partition, offset);
       return;
     }
     const record = records[0]!;

@@ -68,7 +68,7 @@ export class Topic<T = unknown> {
    * `transaction` is committed together with the group's position, so it is written exactly once. The handler itself can be called again for a record.
    *
    * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record becomes
-   * a dead letter, and the partition continues. Attempts are counted in memory.
+   * a dead letter, and the partition continues. An attempt that crashes the process counts, too.
    */
   process(
     group: string,
