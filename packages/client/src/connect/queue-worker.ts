@@ -122,6 +122,6 @@ export class QueueWorker<T> implements WorkerLoop {
   }
 
   #reply(job: LockedJob, { value, headers }: Reply): Promise<boolean> {
-    return this.#consumer.reply(job, value, { headers });
+    return this.#consumer.reply(job, value, { headers, evenIfLate: true });
   }
 }

@@ -11,6 +11,8 @@ import { Requesters } from './requesters.ts';
 
 export interface ReplyOptions {
   readonly headers?: HeadersInput | undefined;
+  /** Also sends it if the request has expired by this process's clock, which may be ahead. @internal */
+  readonly evenIfLate?: boolean;
 }
 
 type Requested = Pick<ConsumerRecord<unknown, unknown>, 'headers' | 'topic' | 'partition' | 'offset'>;
@@ -26,10 +28,15 @@ export class Replies {
   }
 
   /** See `Consumer.reply`. */
-  async send(to: Requested, value: Bytes | null, { headers }: ReplyOptions): Promise<boolean> {
+  async send(
+    to: Requested,
+    value: Bytes | null,
+    { headers, evenIfLate = false }: ReplyOptions,
+  ): Promise<boolean> {
     const address = addressOf(to);
     requireBytes(value);
-    if (this.#isLate(address)) return false;
+    const isLate = this.#isLate(address);
+    if (isLate && !evenIfLate) return false;
     // Asks meanwhile, so that the reply does not wait for the answer.
     const isGone = this.#requesters.isGone(address);
     const { topic, partition, correlationId } = address;
@@ -39,7 +46,7 @@ export class Replies {
       ...{ topic, partition, value },
       headers: [...own, { key: CORRELATION_ID, value: correlationId }],
     });
-    return !(await isGone);
+    return !isLate && !(await isGone);
   }
 
   /** See `Consumer.isAwaited`. */
