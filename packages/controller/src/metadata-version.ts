@@ -32,6 +32,8 @@ export const formatLevels = {
   replicaRepair: 2,
   /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */
   deadLetterOwners: 2,
+  /** The condition of AlterConfigs that some configs have no override. */
+  expectedAbsentConfigs: 2,
   /** The owners of scheduled and recurring records, in control records and in `__schedules`. */
   scheduleOwners: 2,
 } as const;

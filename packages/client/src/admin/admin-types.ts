@@ -124,6 +124,8 @@ export interface ConfigAlteration {
   readonly resource: ConfigResourceRef;
   /** Null removes the override. */
   readonly changes: Readonly<Record<string, string | null>>;
+  /** If one of these configs has an override, nothing changes, and the error is INVALID_UPDATE_VERSION. @internal */
+  readonly expectedAbsent?: readonly string[];
 }
 
 export interface ConfigAltered {

@@ -341,8 +341,9 @@ export class Admin {
     options: ChangeOptions = {},
   ): Promise<readonly ConfigAltered[]> {
     const answer = await this.#any.change(adminService.AlterConfigs, {
-      resources: alterations.map(({ resource, changes }) => ({
+      resources: alterations.map(({ resource, changes, expectedAbsent = [] }) => ({
         resource: wireResource(resource),
+        expectedAbsent: [...expectedAbsent],
         changes: Object.entries(changes).map(([name, value]) =>
           value === null ? { name } : { name, value },
         ),

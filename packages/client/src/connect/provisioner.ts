@@ -56,7 +56,7 @@ export class Provisioner {
     return this.ensureTopic({ name, partitions: 1, configs });
   }
 
-  /** `wanted` gets the settings that the group has. Only changed values are written. */
+  /** `wanted` gets the settings that the group has. It is called again if another client adds one of them meanwhile. Only changed values are written. */
   configureGroup(
     name: string,
     wanted: (own: ReadonlyMap<string, string>) => Promise<Settings>,
@@ -67,11 +67,13 @@ export class Provisioner {
       if (described!.error !== undefined) throw described!.error;
       const entries = described!.entries.filter(({ source }) => source === 'dynamic-group');
       const own = new Map(entries.map((entry) => [entry.name, entry.value]));
-      const changes = Object.entries(await wanted(own)).filter(
-        ([key, value]) => (own.get(key) ?? null) !== value,
-      );
+      const settings = await wanted(own);
+      const changes = Object.entries(settings).filter(([key, value]) => (own.get(key) ?? null) !== value);
       if (changes.length === 0) return;
-      const [altered] = await this.admin.alterConfigs([{ resource, changes: Object.fromEntries(changes) }]);
+      const expectedAbsent = Object.keys(settings).filter((key) => !own.has(key));
+      const [altered] = await this.admin.alterConfigs([
+        { resource, changes: Object.fromEntries(changes), expectedAbsent },
+      ]);
       if (altered?.error !== undefined) throw altered.error;
     });
   }
@@ -90,7 +92,9 @@ export class Provisioner {
         return;
       } catch (error) {
         const isRetriable =
-          error instanceof TidemarkError && error.retriable && !(error instanceof BrokersUnreachable);
+          error instanceof TidemarkError &&
+          (error.retriable || error.error === 'INVALID_UPDATE_VERSION') &&
+          !(error instanceof BrokersUnreachable);
         if (!isRetriable || this.#clock.monotonicMs() >= endMs) throw error;
       }
       await pause(this.#clock, RETRY_PAUSE_MS, this.#closing.signal);

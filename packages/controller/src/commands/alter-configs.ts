@@ -59,6 +59,8 @@ const listChange = struct({
 });
 type ListChange = TypeOf<typeof listChange>;
 
+const expectation = struct({ resource: configResource, names: listOf(text) });
+
 type Overrides = ReadonlyMap<string, string>;
 
 /** An existing resource: its current overrides, their validation, and the record for a change. */
@@ -76,17 +78,29 @@ export const alterConfigs = command({
     resources: listOf(struct({ resource: configResource, changes: listOf(configChange) })),
     validateOnly: flag,
   },
-  /** `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, if it sets a dead-letter topic. */
-  optional: { listChanges: listOf(listChange), replaced: listOf(configResource), owner: ownerCodec },
-  fieldFormats: { owner: 'deadLetterOwners' },
+  /**
+   * `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, if it sets a dead-letter topic.
+   * `expectedAbsent`: the resource is changed only if these configs have no override.
+   */
+  optional: {
+    listChanges: listOf(listChange),
+    replaced: listOf(configResource),
+    owner: ownerCodec,
+    expectedAbsent: listOf(expectation),
+  },
+  fieldFormats: { owner: 'deadLetterOwners', expectedAbsent: 'expectedAbsentConfigs' },
   response: { resources: listOf(resourceResult) },
-  handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
+  handle: (
+    { resources, validateOnly, listChanges = [], replaced = [], owner, expectedAbsent = [] },
+    context,
+  ) => {
     const { image } = context;
     const records: MetadataRecord[] = [];
     const keyOf = ({ type, name }: ConfigResource) => `${type}:${name}`;
     const times = new Map<string, number>();
     for (const { resource } of resources) times.set(keyOf(resource), (times.get(keyOf(resource)) ?? 0) + 1);
     const emptied = new Set(replaced.map(keyOf));
+    const absent = new Map(expectedAbsent.map(({ resource, names }) => [keyOf(resource), names]));
     const edits = new Map<string, ListChange[]>();
     for (const edit of listChanges) {
       const known = edits.get(keyOf(edit.resource));
@@ -100,6 +114,11 @@ export const alterConfigs = command({
       }
       const target = findTarget(resource, image);
       if ('error' in target) return { ...target, resource };
+      const present = absent.get(keyOf(resource))?.find((name) => target.current.has(name));
+      if (present !== undefined) {
+        const message = `${present} has been set in the meantime. Read the configs again.`;
+        return { ...failure('INVALID_UPDATE_VERSION', message), resource };
+      }
       const all = [...changes];
       for (const edit of edits.get(keyOf(resource)) ?? []) {
         const change = editedList(target, edit);

@@ -175,12 +175,14 @@ export interface AlterConfigsResource {
   'resource'?: (ConfigResource | null);
   'changes'?: (ConfigChange)[];
   'replace'?: (boolean);
+  'expectedAbsent'?: (string)[];
 }
 
 export interface AlterConfigsResourceOutput {
   'resource': (ConfigResourceOutput | null);
   'changes': (ConfigChangeOutput)[];
   'replace': (boolean);
+  'expectedAbsent': (string)[];
 }
 
 export interface AlterConfigsResponse {

@@ -45,7 +45,7 @@ export const alterConfigs = defineRequest({
     request: AlterConfigsRequestOutput,
     call: Call,
   ): Promise<AlterConfigsResponse> {
-    const wanted = request.resources.map(({ resource, changes, replace }) => {
+    const wanted = request.resources.map(({ resource, changes, replace, expectedAbsent }) => {
       const known = checked(resource);
       if (isFailure(known)) return known;
       const strange = changes.find(({ operation }) => !(operation in OPERATIONS));
@@ -56,7 +56,9 @@ export const alterConfigs = defineRequest({
         known.type === 'group' ? checkDeadLetterTopic(context, call.caller, changes) : undefined;
       if (refused !== undefined) return refused;
       return {
-        ...{ resource: known, replace },
+        resource: known,
+        replace,
+        expectedAbsent,
         changes: changes.flatMap(({ name, value, operation }) =>
           OPERATIONS[operation] === 'set' ? [{ name, value }] : [],
         ),
@@ -69,6 +71,9 @@ export const alterConfigs = defineRequest({
     const accepted = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
     const listChanges = accepted.flatMap((each) => each.listChanges);
     const replaced = accepted.flatMap(({ resource, replace }) => (replace ? [resource] : []));
+    const expectedAbsent = accepted.flatMap(({ resource, expectedAbsent: names }) =>
+      names.length > 0 && context.metadata.image.allows('expectedAbsentConfigs') ? [{ resource, names }] : [],
+    );
     const owner = accepted.some(({ resource }) => resource.type === 'group')
       ? ownerOf(context, call.caller, 'deadLetterOwners')
       : undefined;
@@ -80,6 +85,7 @@ export const alterConfigs = defineRequest({
       ...(listChanges.length > 0 && { listChanges }),
       ...(replaced.length > 0 && { replaced }),
       ...(owner && { owner }),
+      ...(expectedAbsent.length > 0 && { expectedAbsent }),
     } as const;
     const response = await decided(context, call, command, 0);
     const results = inPlace(wanted, isFailure(response) ? response : { results: response.resources });

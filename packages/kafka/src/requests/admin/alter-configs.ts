@@ -10,7 +10,9 @@ export const alterConfigsHandler = serve(alterConfigs, {
     const { results = [] } = await run(requests.alterConfigs, {
       validateOnly,
       resources: resources.map(({ configs, ...resource }) => ({
-        ...{ resource: configResource(resource), replace: true },
+        resource: configResource(resource),
+        replace: true,
+        expectedAbsent: [],
         changes: configs.map(({ name, value }) => ({
           ...{ name, operation: 'CONFIG_OPERATION_UNSPECIFIED' as const },
           ...(value !== null && { value }),

@@ -35,6 +35,7 @@ export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, {
     const checked = checkItems(resources, ({ configs, ...resource }) => ({
       resource: configResource(resource),
       replace: false,
+      expectedAbsent: [],
       changes: configs.map(changeOf),
     }));
     const altered = await run(requests.alterConfigs, { validateOnly, resources: checked.valid });
