@@ -1,11 +1,13 @@
 // Creates topics and changes the settings of groups when they are first needed. It reads before it writes, so an application whose operator has
 // prepared everything needs no permission to create or alter.
+import { setMaxListeners } from 'node:events';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
 import { pause } from '../pause.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { StalledWrites } from './stalled-writes.ts';
 
 /** Null removes a setting. */
 export type Settings = Readonly<Record<string, string | null>>;
@@ -30,16 +32,24 @@ export function once(work: () => Promise<void>): () => Promise<void> {
 
 export class Provisioner {
   readonly admin: Admin;
+  /** A topic whose writes stall may have been deleted, so it is set up again. */
+  readonly writes: StalledWrites;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
+  readonly #topics = new Map<string, NewTopicSpec>();
+  readonly #restoring = new Map<string, Promise<void>>();
 
   constructor(options: ClientOptions) {
     this.admin = new Admin(options);
     this.#clock = clockOf(options);
+    this.writes = new StalledWrites(this.#clock, (topic) => void this.restoreTopic(topic));
+    // Any number of queues can wait for a retry.
+    setMaxListeners(0, this.#closing.signal);
   }
 
   /** Does not change an existing topic. */
   ensureTopic(topic: NewTopicSpec): Promise<void> {
+    this.#topics.set(topic.name, topic);
     return this.#retried(async () => {
       const [found] = await this.admin.describeTopics([topic.name]);
       const error = found?.error;
@@ -49,6 +59,19 @@ export class Provisioner {
       const [created] = await this.admin.createTopics([topic]);
       if (created?.error !== undefined && created.error.error !== 'TOPIC_ALREADY_EXISTS') throw created.error;
     });
+  }
+
+  /** Creates a topic of `ensureTopic` again if it was deleted. Never rejects: the calls that need it report their own errors. */
+  restoreTopic(name: string): Promise<void> {
+    const topic = this.#topics.get(name);
+    if (topic === undefined) return Promise.resolve();
+    const restored =
+      this.#restoring.get(name) ??
+      this.ensureTopic(topic)
+        .catch(() => undefined)
+        .then(() => void this.#restoring.delete(name));
+    this.#restoring.set(name, restored);
+    return restored;
   }
 
   ensureDeadLetterTopic(name: string): Promise<void> {
@@ -80,6 +103,7 @@ export class Provisioner {
 
   close(): Promise<void> {
     this.#closing.abort(new TidemarkError('INVALID_REQUEST', 'the client is closed'));
+    this.writes.close();
     return this.admin.close();
   }
 

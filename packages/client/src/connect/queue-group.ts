@@ -37,6 +37,23 @@ export function configureQueueGroup(
   });
 }
 
+/**
+ * Restores what a running worker needs: its dead-letter topic, and the settings if the cluster has lost them. Otherwise, its options are not stored
+ * again, because a later deployment may have replaced them.
+ */
+export async function restoreQueueGroup(
+  provisioner: Provisioner,
+  group: string,
+  options: RetryOptions,
+): Promise<void> {
+  let wanted: RetryOptions = {};
+  await provisioner.configureGroup(group, (own) => {
+    if (own.size === 0) wanted = options;
+    return Promise.resolve({});
+  });
+  await configureQueueGroup(provisioner, group, wanted, 'worker');
+}
+
 /** A group cannot have both kinds of delays. */
 function retrySettings(policy: RetryPolicy): Settings {
   const isList = policy.kind === 'list';

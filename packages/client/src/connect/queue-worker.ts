@@ -46,13 +46,20 @@ export interface QueueWorkerOptions<T> {
   readonly concurrency: number;
   readonly maxProcessingMs: number;
   readonly setUp: () => Promise<void>;
+  /** See `restoreQueueGroup`. */
+  readonly restore: () => Promise<void>;
 }
+
+/** While jobs fail, the worker checks at this interval that the dead-letter topic still exists, in ms. */
+const RESTORE_MS = 10_000;
 
 export class QueueWorker<T> implements WorkerLoop {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
   readonly #consumer: QueueConsumer<string>;
   readonly #limit: TimeLimit;
+  #restoredAtMs = -Infinity;
+  #isClosed = false;
 
   constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
     const { queue, concurrency, maxProcessingMs } = options;
@@ -72,7 +79,12 @@ export class QueueWorker<T> implements WorkerLoop {
       prefetchesShortJobs: true,
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
-      onError: (error, job) => clients.onError(error, job?.record),
+      onError: (error, job) => {
+        clients.onError(error, job?.record);
+        if (job !== undefined && clients.clock.monotonicMs() >= this.#restoredAtMs + RESTORE_MS)
+          void this.#restore();
+      },
+      beforeRejoin: () => this.#restore(),
       onLate: (job, error) => clients.onError(error, job.record),
     });
   }
@@ -87,8 +99,16 @@ export class QueueWorker<T> implements WorkerLoop {
   }
 
   async close(timeout: AbortSignal): Promise<void> {
+    this.#isClosed = true;
     await this.#consumer.closeAfter(timeout, CLEAN_UP_MS);
     this.#limit.close();
+  }
+
+  async #restore(): Promise<void> {
+    this.#restoredAtMs = this.#clients.clock.monotonicMs();
+    await this.#options.restore().catch((error: unknown) => {
+      if (!this.#isClosed) this.#clients.onError(error);
+    });
   }
 
   #callHandler(job: LockedJob): unknown {

@@ -11,7 +11,7 @@ import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } fro
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, resultOf } from './job-results.ts';
 import { isDenied, once } from './provisioner.ts';
-import { configureQueueGroup } from './queue-group.ts';
+import { configureQueueGroup, restoreQueueGroup } from './queue-group.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
@@ -84,6 +84,7 @@ export class Queue<T = unknown, R = unknown> {
   readonly #format: DataFormat<T>;
   readonly #setUpToAdd: () => Promise<void>;
   readonly #setUpToProcess: () => Promise<void>;
+  readonly #restore: () => Promise<void>;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
@@ -102,6 +103,7 @@ export class Queue<T = unknown, R = unknown> {
       await createTopic();
       await configureQueueGroup(clients.provisioner, name, options, 'worker');
     });
+    this.#restore = () => restoreQueueGroup(clients.provisioner, name, options);
     this.#setUpToAdd = once(async () => {
       await createTopic();
       if ((attempts ?? backoff ?? deadLetterTopic) === undefined) return;
@@ -133,6 +135,7 @@ export class Queue<T = unknown, R = unknown> {
       const { topic, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
       await this.#setUpToAdd();
+      await this.#clients.provisioner.restoreTopic(this.name);
       const record = { topic, partition: 0, name, cron: expression, timeZone, value, headers };
       return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
     });
@@ -168,7 +171,9 @@ export class Queue<T = unknown, R = unknown> {
     }
     await setUp;
     const leftMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
-    return resultOf(await requester.request(record, { timeoutMs: leftMs })) as R;
+    const reply = requester.request(record, { timeoutMs: leftMs });
+    reply.catch(() => this.#clients.provisioner.restoreTopic(this.name));
+    return resultOf(await reply) as R;
   }
 
   /**
@@ -188,6 +193,7 @@ export class Queue<T = unknown, R = unknown> {
       concurrency,
       maxProcessingMs,
       setUp: this.#setUpToProcess,
+      restore: this.#restore,
     };
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
   }

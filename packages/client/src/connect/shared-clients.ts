@@ -58,7 +58,7 @@ export class SharedClients {
     this.clock = clockOf(options);
     this.onError = onError;
     this.provisioner = new Provisioner(options);
-    this.#transactions = new TransactionWriter(options, 'tidemark');
+    this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes);
     this.#closing = new Closing(this.clock, (timeout) => this.#close(timeout));
   }
 
@@ -73,7 +73,13 @@ export class SharedClients {
       }
       const { record, setUp } = create();
       await setUp();
-      await (this.#producer ??= this.#createProducer()).send(record);
+      const { writes } = this.provisioner;
+      writes.began(record.topic);
+      try {
+        await (this.#producer ??= this.#createProducer()).send(record);
+      } finally {
+        writes.ended(record.topic);
+      }
     });
   }
 

@@ -110,7 +110,7 @@ export class TopicProcessor<T> implements WorkerLoop {
       keyDeserializer: stringDeserializer,
       onError: (error) => clients.onError(error),
     });
-    this.#writer = new TransactionWriter(clients.options, options.group);
+    this.#writer = new TransactionWriter(clients.options, options.group, clients.provisioner.writes);
     this.#limit = new TimeLimit(clients.clock, options.maxProcessingMs);
     this.#setUpDeadLetters = once(() => clients.provisioner.ensureDeadLetterTopic(options.deadLetterTopic));
   }

@@ -8,6 +8,7 @@ import type { ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
+import type { StalledWrites } from './stalled-writes.ts';
 import type { Write } from './transaction-buffer.ts';
 
 export interface ConsumedOffsets {
@@ -21,13 +22,15 @@ const TRANSACTION_TIMEOUT_MS = 10_000;
 export class TransactionWriter {
   readonly #options: ClientOptions;
   readonly #idPrefix: string;
+  readonly #stalled: StalledWrites;
   #producer: Producer | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(options: ClientOptions, idPrefix: string) {
+  constructor(options: ClientOptions, idPrefix: string, stalled: StalledWrites) {
     this.#options = options;
     this.#idPrefix = idPrefix;
+    this.#stalled = stalled;
   }
 
   /** Rejects like `Producer.transaction`. The next commit works after any error. */
@@ -46,6 +49,8 @@ export class TransactionWriter {
     await Promise.all(writes.map(({ setUp }) => setUp()));
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
     const producer = (this.#producer ??= this.#newProducer());
+    const topics = new Set(writes.map(({ record }) => record.topic));
+    for (const topic of topics) this.#stalled.began(topic);
     try {
       await producer.transaction(async (transaction) => {
         for (const { record } of writes) void transaction.send(record);
@@ -57,6 +62,8 @@ export class TransactionWriter {
         await producer.close({ timeoutMs: 0 });
       }
       throw error;
+    } finally {
+      for (const topic of topics) this.#stalled.ended(topic);
     }
   }
 

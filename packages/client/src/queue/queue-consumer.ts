@@ -51,6 +51,8 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
+  /** See `ShareMembershipOptions`. @internal */
+  readonly beforeRejoin?: () => Promise<void>;
 }
 
 export interface QueueCloseOptions {
@@ -234,6 +236,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#membership = new ShareMembership({
       ...{ settings, topics, clock, random },
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
+      beforeRejoin: this.#options.beforeRejoin,
       onAssigned: (memberId, partitions) => {
         this.#acknowledger.memberId = memberId;
         for (const job of this.#open) {

@@ -6,7 +6,7 @@ import { errorFromDetail, groupService, type ShareGroupHeartbeatResponseOutput }
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { pause } from '../pause.ts';
+import { pause, settledUntil } from '../pause.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 
 export interface ShareMembershipOptions {
@@ -17,6 +17,8 @@ export interface ShareMembershipOptions {
   readonly random: () => number;
   /** Called with each new assignment, and without partitions when the group has removed the member. */
   readonly onAssigned: (memberId: string, partitions: readonly TopicPartition[]) => void;
+  /** A removed member waits for this before it joins again. Its group may have been deleted, and joining would create it with the defaults. */
+  readonly beforeRejoin?: (() => Promise<void>) | undefined;
   /** The membership has ended with an error that cannot be retried. */
   readonly onFailed: (error: TidemarkError) => void;
 }
@@ -64,7 +66,7 @@ export class ShareMembership {
   }
 
   async #run(): Promise<void> {
-    const { clock, random, settings, onAssigned, onFailed } = this.#options;
+    const { clock, random, settings, onAssigned, onFailed, beforeRejoin } = this.#options;
     const { signal } = this.#closing;
     let losses = 0;
     while (!this.#isClosing()) {
@@ -85,6 +87,7 @@ export class ShareMembership {
         this.#memberId = newMemberId(random);
         onAssigned(this.#memberId, []);
         losses += 1;
+        if (beforeRejoin !== undefined) await settledUntil([beforeRejoin()], signal);
         await pause(clock, backoffMs(settings.retryBackoff, losses, random), signal).catch(() => undefined);
       }
     }
