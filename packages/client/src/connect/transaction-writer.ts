@@ -19,6 +19,12 @@ export interface ConsumedOffsets {
 /** After a crash during a commit, consumers of these partitions wait this long. Kafka Streams uses the same value. */
 const TRANSACTION_TIMEOUT_MS = 10_000;
 
+/** The transactional ID was not used for `transactional.id.expiration.ms`. Nothing was committed, and another producer can repeat the transaction. */
+const hasExpired = (error: unknown): boolean =>
+  error instanceof TidemarkError &&
+  error.error === 'INVALID_PRODUCER_ID_MAPPING' &&
+  !(error instanceof TransactionOutcomeUnknown);
+
 export class TransactionWriter {
   readonly #options: ClientOptions;
   readonly #idPrefix: string;
@@ -35,7 +41,14 @@ export class TransactionWriter {
 
   /** Rejects like `Producer.transaction`. The next commit works after any error. */
   commit(writes: readonly Write[], consumed?: ConsumedOffsets): Promise<void> {
-    const committed = this.#last.then(() => this.#commit(writes, consumed));
+    const committed = this.#last.then(async () => {
+      try {
+        await this.#commit(writes, consumed);
+      } catch (error) {
+        if (!hasExpired(error)) throw error;
+        await this.#commit(writes, consumed);
+      }
+    });
     this.#last = committed.catch(() => undefined);
     return committed;
   }
@@ -57,7 +70,11 @@ export class TransactionWriter {
         if (consumed !== undefined) await transaction.sendOffsets(consumed.consumer, consumed.offsets);
       });
     } catch (error) {
-      if (error instanceof ProducerFenced || error instanceof TransactionOutcomeUnknown) {
+      if (
+        error instanceof ProducerFenced ||
+        error instanceof TransactionOutcomeUnknown ||
+        hasExpired(error)
+      ) {
         this.#producer = undefined;
         await producer.close({ timeoutMs: 0 });
       }
