@@ -1,0 +1,298 @@
+// The workers of `connect()` with handlers that hang or crash, missing brokers, deleted topics and wrong clocks.
+import { connect, type ErrorListener, type Tidemark } from '@tidemark/client';
+import type { Clock, Timer } from '@tidemark/core';
+import { expect } from 'chai';
+import type { ClientProcess } from '../../src/clients/client-process.ts';
+import { ClientScene, failureOf } from './client-scene.ts';
+
+function connected(
+  { options: { brokers, clock, random, transport } }: ClientProcess,
+  onError: ErrorListener = () => undefined,
+): Tidemark {
+  return connect(brokers, { clock, random, transport, onError });
+}
+
+const story = (body: (scene: ClientScene, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
+  ClientScene.run((scene) => body(scene, connected(scene.process('application'))));
+
+const never = (): Promise<never> => new Promise(() => undefined);
+
+/** Skips time in one process, because minutes of an idle cluster take long to simulate. */
+class LeapingClock implements Clock {
+  readonly #clock: Clock;
+  /** The timers of more than a minute. Others keep their delay, so that no request times out. */
+  readonly #long = new Set<{ readonly dueMs: number; readonly callback: () => void }>();
+  #skippedMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  wallMs(): number {
+    return this.#clock.wallMs();
+  }
+
+  monotonicMs(): number {
+    return this.#clock.monotonicMs() + this.#skippedMs;
+  }
+
+  setTimer(delayMs: number, callback: () => void): Timer {
+    if (delayMs <= 60_000) return this.#clock.setTimer(delayMs, callback);
+    const timer = { dueMs: this.monotonicMs() + delayMs, callback };
+    this.#long.add(timer);
+    return { cancel: () => void this.#long.delete(timer) };
+  }
+
+  leap(ms: number): void {
+    this.#skippedMs += ms;
+    for (const timer of [...this.#long])
+      if (timer.dueMs <= this.monotonicMs() && this.#long.delete(timer)) timer.callback();
+  }
+}
+
+/** The value and the error of each dead letter, as soon as there are `count`. */
+async function deadLetters(scene: ClientScene, topic: string, count = 1): Promise<readonly string[]> {
+  await scene.until(async () => (await scene.values(topic)).length >= count);
+  return (await scene.records(topic)).map(
+    (record) => `${record.value} ${Buffer.from(record.header('__dlq.errors.message') ?? []).toString()}`,
+  );
+}
+
+describe('a handler that does not return', () => {
+  it(
+    'fails its job or request after maxProcessingTime, and the worker continues',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0 });
+      await queue.add('hangs');
+      const signals: AbortSignal[] = [];
+      queue.process(({ data, signal }) => (data === 'good' ? data : (signals.push(signal), never())), {
+        maxProcessingTime: '1s',
+      });
+      expect(await failureOf(queue.request('hangs', { timeout: '10s' }))).to.contain('longer than 1000 ms');
+      expect(await queue.request('good', { timeout: '10s' })).to.equal('good');
+      expect((await deadLetters(scene, 'jobs-dead')).join()).to.match(/^"hangs" .*maxProcessingTime\)$/);
+      expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true, true]);
+    }),
+  );
+
+  it(
+    'fails its record after maxProcessingTime, but keeps its partition until then',
+    story(async (scene) => {
+      const { options, clock } = scene.process('worker');
+      const { brokers, random, transport } = options;
+      const leaping = new LeapingClock(clock);
+      const orders = connect(brokers, {
+        clock: leaping,
+        random,
+        transport,
+        onError: () => undefined,
+      }).topic<string>('orders');
+      for (const order of ['hangs', 'next']) await orders.send(order);
+      const seen: string[] = [];
+      orders.process(
+        'billing',
+        async ({ data, signal }) => {
+          seen.push(data);
+          signal.addEventListener('abort', () => seen.push('aborted'));
+          if (data === 'hangs') await never();
+        },
+        { attempts: 1, maxProcessingTime: '10m' },
+      );
+      await scene.until(() => seen.length > 0);
+      leaping.leap(6 * 60_000);
+      await scene.pause(500);
+      expect(seen).to.deep.equal(['hangs']);
+      leaping.leap(4 * 60_000);
+      expect((await deadLetters(scene, 'billing-dead')).join()).to.contain('longer than 600000 ms');
+      await scene.until(() => seen.includes('next'));
+      expect(seen).to.deep.equal(['hangs', 'aborted', 'next']);
+    }),
+  );
+});
+
+describe('the attempts at a record of a topic', () => {
+  it(
+    'include those that crash the process, and the other records are written once',
+    story(async (scene, tidemark) => {
+      await scene.admin.createTopic({ name: 'invoices' });
+      for (const order of ['a', 'crashes', 'b']) await tidemark.topic('orders').send(order);
+      const seen: string[] = [];
+      for (let starts = 1; !seen.includes('b 1') && starts < 6; starts++) {
+        const process = scene.process(`worker-${starts}`);
+        const client = connected(process);
+        let hasCrashed = false;
+        client.topic<string>('orders').process(
+          'billing',
+          ({ data, attempt, transaction }) => {
+            seen.push(`${data} ${attempt}`);
+            if (data !== 'crashes') return client.topic('invoices').send(data, { transaction });
+            hasCrashed = true;
+            process.kill();
+            return never();
+          },
+          { attempts: 2 },
+        );
+        await scene.until(() => hasCrashed || seen.includes('b 1'));
+      }
+      expect(seen).to.deep.equal(['a 1', 'crashes 1', 'a 1', 'crashes 1', 'crashes 2', 'b 1']);
+      expect((await deadLetters(scene, 'billing-dead')).join()).to.match(
+        /^"crashes" attempt 2 has not ended/,
+      );
+      expect(await scene.values('invoices')).to.deep.equal(['"a"', '"b"']);
+    }),
+  );
+
+  it(
+    'continue in the next worker, after the backoff',
+    story(async (scene, tidemark) => {
+      const orders = tidemark.topic('orders');
+      await orders.send('bad');
+      const starts: (readonly [attempt: number, ms: number])[] = [];
+      const handler = ({ attempt }: { attempt: number }): never => {
+        starts.push([attempt, scene.nowMs]);
+        throw new Error('no luck');
+      };
+      const first = orders.process('billing', handler, { backoff: '4s' });
+      await scene.until(() => starts.length === 1);
+      await first.close();
+      orders.process('billing', handler, { backoff: '4s' });
+      await scene.until(() => starts.length === 2);
+      expect(starts.map(([attempt]) => attempt)).to.deep.equal([1, 2]);
+      expect(starts[1]![1] - starts[0]![1]).to.be.within(4_000, 5_000);
+    }),
+  );
+});
+
+describe('close() of connect()', () => {
+  it(
+    'ends soon after its timeout if no broker responds',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      queue.process(() => 1);
+      await queue.request(1);
+      scene.isolate('application');
+      const failures = [queue.request(2), queue.add(3)].map(failureOf);
+      await scene.pause(100);
+      const startMs = scene.nowMs;
+      await tidemark.close({ timeout: '1s' });
+      expect(scene.nowMs - startMs).to.be.below(5_000);
+      expect(await Promise.all(failures)).not.to.include('no error');
+    }),
+  );
+
+  it(
+    'can be shortened by a second call, and then still leaves the groups',
+    story(async (scene, tidemark) => {
+      await tidemark.queue('jobs').add(1);
+      await tidemark.topic('orders').send(1);
+      const signals: AbortSignal[] = [];
+      const handler = ({ signal }: { signal: AbortSignal }): Promise<never> => (
+        signals.push(signal),
+        never()
+      );
+      tidemark.queue('jobs').process(handler);
+      tidemark.topic('orders').process('billing', handler);
+      await scene.until(() => signals.length === 2);
+      const startMs = scene.nowMs;
+      await Promise.all([tidemark.close(), tidemark.close({ timeout: 0 })]);
+      expect(scene.nowMs - startMs).to.be.below(1_000);
+      expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true]);
+      for (const group of ['jobs', 'billing'])
+        expect((await scene.admin.describeGroup(group)).members, group).to.deep.equal([]);
+    }),
+  );
+});
+
+describe('the setup of a queue', () => {
+  it(
+    'is repeated for topics that were deleted',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0, partitions: 2 });
+      const done: string[] = [];
+      queue.process(({ data }) => {
+        if (data === 'bad') throw new Error('no luck');
+        done.push(data);
+      });
+      const adds = [
+        () => queue.add('plain'),
+        () => tidemark.transaction((transaction) => queue.add('in a transaction', { transaction })),
+      ];
+      for (const [at, add] of [...adds, ...adds].entries()) {
+        if (at >= adds.length) await scene.admin.deleteTopic('jobs');
+        await add();
+        await scene.until(() => done.length > at);
+      }
+      expect((await scene.admin.describeTopic('jobs')).partitions).to.have.length(2);
+      await scene.admin.deleteTopic('jobs-dead');
+      await queue.add('bad');
+      await scene.pause(1_000);
+      expect(await deadLetters(scene, 'jobs-dead')).to.deep.equal([
+        '"bad" The record was delivered 2 times without success: no luck',
+      ]);
+    }),
+  );
+
+  it(
+    'keeps the options of a producer that starts together with a worker',
+    story(async (scene, tidemark) => {
+      await scene.admin.createTopic({ name: 'failed' });
+      for (const [name, backoff] of [
+        ['first', '1s'],
+        ['second', ['1s']],
+      ] as const) {
+        await scene.admin.createTopic({ name });
+        let isDone = false;
+        connected(scene.process(name))
+          .queue(name)
+          .process(() => (isDone = true));
+        await tidemark.queue(name, { backoff, deadLetterTopic: 'failed' }).add(1);
+        await scene.until(() => isDone);
+        const [described] = await scene.admin.describeConfigs([{ type: 'group', name }]);
+        expect(Object.fromEntries(described!.entries.map((each) => [each.name, each.value]))).to.include({
+          'errors.deadletterqueue.topic.name': 'failed',
+          ...(backoff === '1s' ? { 'share.retry.backoff.ms': '1000' } : { 'share.retry.delays': '1000ms' }),
+        });
+      }
+    }),
+  );
+});
+
+describe('a worker of a queue', () => {
+  it(
+    'keeps the causes of errors, and continues if onError throws',
+    story(async (scene) => {
+      const warnings: string[] = [];
+      // oxlint-disable-next-line typescript/unbound-method -- restored below
+      const { emitWarning } = process;
+      process.emitWarning = (warning) => void warnings.push(String(warning));
+      try {
+        const queue = connected(scene.process('worker'), () => {
+          throw new Error('no logger');
+        }).queue('jobs', { attempts: 2, backoff: 0 });
+        await queue.add(1);
+        queue.process(() => {
+          throw new Error('no mail', { cause: new AggregateError([new Error('refused'), 'timed out']) });
+        });
+        expect(await deadLetters(scene, 'jobs-dead')).to.deep.equal([
+          '1 The record was delivered 2 times without success: no mail: refused: timed out',
+        ]);
+      } finally {
+        process.emitWarning = emitWarning;
+      }
+      expect(warnings).to.have.length(2);
+      expect(warnings[0]).to.contain('onError has failed (no logger) for: no mail');
+    }),
+  );
+
+  it(
+    'replies although its clock is ahead',
+    story(async (scene, tidemark) => {
+      const worker = scene.process('worker');
+      worker.clock.jumpWall(60_000);
+      connected(worker)
+        .queue('jobs')
+        .process(() => 'done');
+      expect(await tidemark.queue('jobs').request(1, { timeout: '10s' })).to.equal('done');
+    }),
+  );
+});
