@@ -181,6 +181,14 @@ describe('tidemark group and consume -g', function () {
     expect(await json(['queue', 'resend', 'letters', 'letters-dead:0:0'])).to.include({ resent: 1 });
     expect(await cli(['queue', 'discard', 'letters', 'letters-dead:0:0'])).to.include({ code: 4 });
     expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);
+    expect(await cli(['queue', 'pause', 'leters'])).to.include({ code: 4 });
+    for (const [command, isPaused] of [
+      ['pause', true],
+      ['resume', false],
+    ] as const) {
+      await json(['queue', command, 'letters']);
+      expect(await json(['queue', 'describe', 'letters'])).to.include({ isPaused, rateLimit: null });
+    }
   });
 
   it('changes where a share group continues', async () => {

@@ -29,6 +29,7 @@ export type {
   QueueOptions,
   QueueRequestOptions,
 } from './connect/queue.ts';
+export type { RateLimit } from './connect/queue-controls.ts';
 export type { QueueJob } from './connect/queue-worker.ts';
 export type { SendOptions } from './connect/record-options.ts';
 export { UnrecoverableError } from './connect/retries.ts';

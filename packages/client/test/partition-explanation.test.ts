@@ -29,6 +29,7 @@ const described = (
     sizeBytes: 1,
     segmentCount: 1,
     damage: '',
+    retentionGroups: [],
     flushedOffset: end,
     leaderEpoch: 5,
     leaderEpochs: [{ leaderEpoch: 5, startOffset: 0 }],

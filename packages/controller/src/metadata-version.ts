@@ -36,6 +36,8 @@ export const formatLevels = {
   expectedAbsentConfigs: 2,
   /** The owners of scheduled and recurring records, in control records and in `__schedules`. */
   scheduleOwners: 2,
+  /** Settings that pause a share group, limit its rate, allow one attempt or hold retention, and the requests and records that enforce them. */
+  shareControls: 2,
 } as const;
 
 export type Format = keyof typeof formatLevels;

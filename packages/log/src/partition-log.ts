@@ -466,9 +466,9 @@ export class PartitionLog {
 
   /**
    * Removes segments below the last stable offset that exceed the retention time or size, and producers that have expired. Returns the number of
-   * segments. `nowMs` is the wall clock.
+   * segments. `nowMs` is the wall clock. `keptFrom` is a further limit, which is read in the turn in which the log start offset moves.
    */
-  async runRetention(nowMs: number, highWatermark: Offset): Promise<number> {
+  async runRetention(nowMs: number, highWatermark: Offset, keptFrom = () => Infinity): Promise<number> {
     const { config } = this.#state;
     if (hasRetention(config) && this.#state.segments.hasUnknown)
       await this.#times.learnUntimed(nowMs - config.retentionMs);
@@ -481,7 +481,18 @@ export class PartitionLog {
       const stable = this.lastStableOffset(highWatermark);
       const limit = Math.min(stable, this.#acknowledgeable, this.#state.flushedOffset);
       if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#rollIdle();
-      return this.#retention.run(nowMs, limit, () => this.#queue.revertible);
+      return this.#retention.run(nowMs, limit, () => this.#queue.revertible, keptFrom);
+    });
+  }
+
+  /** The size of the segments below `endOffset` that exceed the retention time or size, in bytes. */
+  async expiredBytes(nowMs: number, endOffset: Offset): Promise<number> {
+    const { config, segments } = this.#state;
+    if (!hasRetention(config)) return 0;
+    if (segments.hasUnknown) await this.#times.learnUntimed(nowMs - config.retentionMs);
+    return this.#maintain(async () => {
+      if (this.#context.offline !== undefined || this.#admission.isClosed) return 0;
+      return this.#retention.expiredBytes(nowMs, this.lastStableOffset(endOffset));
     });
   }
 

@@ -43,6 +43,7 @@ export interface ShareFetchResponseAnswer {
   /** How long the records are locked, in ms. */
   readonly lockDurationMs?: number;
   readonly waitedMs?: number;
+  readonly rateLimited?: boolean;
 }
 
 /** Has the response to the request with this correlation ID. */

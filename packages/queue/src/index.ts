@@ -7,6 +7,7 @@ export { JobStates, type JobDescription, type JobState } from './job-states.ts';
 export { OpenDeadLetters, sourceKey } from './open-dead-letters.ts';
 export type { KeyedRecords } from './key-order.ts';
 export type { PrioritizedRecords } from './prioritized-records.ts';
+export { GRANT_MS, RateWindow, type RateLimit } from './rate-window.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
 export {
   SharePartition,
@@ -38,3 +39,4 @@ export {
   type ShareStateOutput,
   type ShareStateTypes,
 } from './state/share-state-shard.ts';
+export type { StoredStarts } from './state/stored-starts.ts';

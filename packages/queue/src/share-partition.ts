@@ -512,7 +512,8 @@ export class SharePartition {
     for (let at = 0; at < ranges.length; at += 2) {
       this.#eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
-        const isLost = run.state === ACQUIRED && departure === 'lost';
+        // A member that closes must not use up the only attempt of records that it has not started.
+        const isLost = run.state === ACQUIRED && (departure === 'lost' || this.settings.deliveryLimit === 1);
         const count = isLost && (run.marks & UNSTARTED) !== 0 ? run.count - 1 : run.count;
         if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
         if (count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted');

@@ -24,6 +24,15 @@ describe('the records of a member that has crashed', () => {
     }
   });
 
+  it('keep their only attempt also if the member has closed its session', () => {
+    const scene = new Scene({ deliveryLimit: 1 });
+    expect(scene.fetch('a')).equal('0-9 #1');
+    scene.partition.memberGone('a', 'closed');
+    expect(scene.fetch('b')).equal('0-0 #1');
+    scene.partition.memberGone('b', 'closed');
+    expect([scene.fetch('c'), scene.partition.droppedCount]).deep.equal(['1-1 #1', 1]);
+  });
+
   it('have to be confirmed before they start, and run alone from the third or last attempt on', () => {
     const rules = (deliveryLimit: number): unknown[] => {
       const { partition, time } = new Scene({ deliveryLimit });
@@ -74,7 +83,7 @@ describe('the records of a member that has crashed', () => {
       value: { ...change, snapshotEpoch: 0, leaderEpoch: 0 },
     });
     const decoded = decodeShareStateRecord(key, value);
-    if (!decoded.ok) throw new Error(decoded.message);
+    if (!decoded.ok || decoded.record.type !== 'update') throw new Error('the update is not decoded');
     const next = new Scene({ deliveryLimit: 2, state: decoded.record.value! });
     next.pass(30_000);
     expect([next.partition.droppedCount, next.fetch('b')]).deep.equal([1, '1-1 #2']);

@@ -19,9 +19,11 @@ describe('share fetch codec', () => {
         },
       ],
       ...{ throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 },
+      rateLimited: true,
     });
     const decoded = responseDeserialize(encoded.toBuffer());
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
+    expect(decoded.rateLimited).to.equal(true);
     expect(decoded.results[0]).to.deep.equal({
       ...{ ...answer, batches: Buffer.from('abc'), error: null, currentLeader: null },
       acquired: [{ ...acquired[0], start: 'SHARE_START_RULE_ALONE' }],

@@ -12,6 +12,7 @@ export * from './replica-manager.ts';
 export * from './replica-observer.ts';
 export * from './requests.ts';
 export * from './retention-floors.ts';
+export { awaitBrokers } from './broker-barrier.ts';
 export * from './topic-settings.ts';
 export * from './transactions.ts';
 export {

@@ -50,6 +50,9 @@ export const requestKinds = {
   verifyReplica: 38,
   updateVoter: 40,
   retentionFloors: 50,
+  brokerBarrier: 70,
+  sharePermits: 71,
+  sharePermitReports: 72,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

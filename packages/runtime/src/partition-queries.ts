@@ -136,7 +136,7 @@ export async function deleteRecords(
     const message = `records below ${before} cannot be deleted: the high watermark is ${highWatermark}`;
     return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
   }
-  if (floors.removableEnd(partition) < before) {
+  if (floors.removableEnd(partition, 'deleteRecords') < before) {
     const floor = await floors.released(partition, before, Math.min(timeoutMs, FLOOR_WAIT_MS));
     const moved = partition.leading === leading ? undefined : failure('NOT_LEADER_OR_FOLLOWER');
     if (moved !== undefined) return { ...named(partition), logStartOffset: -1, failure: moved };

@@ -534,7 +534,10 @@ export class ReplicaManager implements TransactionPartitions {
     for (const partition of [...this.#hosted.all()]) {
       const start = partition.log.logStartOffset;
       try {
-        await partition.log.runRetention(nowMs, this.floors.removableEnd(partition));
+        const updating = this.floors.update(partition, 'retention');
+        if (updating !== undefined) await updating;
+        const removableEnd = (): Offset => this.floors.removableEnd(partition, 'retention');
+        await partition.log.runRetention(nowMs, removableEnd(), removableEnd);
       } catch (cause) {
         // Only this log failed. Retention must continue for the others, or the disk fills up.
         this.#options.onError(cause, `retention of ${partition.log.name}`);
@@ -547,8 +550,14 @@ export class ReplicaManager implements TransactionPartitions {
   async #clean(): Promise<void> {
     const { clock, folder } = this.#options;
     this.#refreshFloors();
+    for (const partition of [...this.#hosted.all()]) {
+      const updating = this.floors.update(partition, 'compaction');
+      if (updating !== undefined) await updating;
+    }
     const removableEnds = (): Map<string, Offset> =>
-      new Map([...this.#hosted.all()].map((each) => [each.log.name, this.floors.removableEnd(each)]));
+      new Map(
+        [...this.#hosted.all()].map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
+      );
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
       const known = removableEnds();
       // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and are not cleaned.

@@ -23,14 +23,19 @@ import { requestKinds } from './leader-requests.ts';
 import type { Partition } from './partition.ts';
 import type { PartitionAddress } from './requests.ts';
 
+/** How records are removed. */
+export type Removal = 'retention' | 'compaction' | 'deleteRecords';
+
 export interface RetentionHolder {
   /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
   readonly name: string;
   /**
    * The first offset from `from` on that the holder may need in this replica; Infinity if there is none. Called on leaders and followers, for
-   * all partitions. On the leader, the result must not fall below the high watermark once it has passed it.
+   * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
    */
-  neededFrom(partition: Partition, from: Offset): number;
+  neededFrom(partition: Partition, from: Offset, removal: Removal): number;
+  /** Called on the leader before retention or compaction, which waits for it. */
+  update?(partition: Partition, removal: Removal): Promise<void> | undefined;
 }
 
 export interface RetentionFloor {
@@ -96,24 +101,31 @@ export class RetentionFloors {
   }
 
   /** Undefined if nothing is held. */
-  of(partition: Partition): RetentionFloor | undefined {
+  of(partition: Partition, removal: Removal): RetentionFloor | undefined {
     const reported = this.#reported.get(partition);
     const released = reported?.leaderEpoch === partition.leaderEpoch ? reported.offset : 0;
     const from = Math.max(partition.log.logStartOffset, released) as Offset;
     let floor: RetentionFloor | undefined;
     for (const holder of this.#holders) {
-      const offset = holder.neededFrom(partition, from) as Offset;
+      const offset = holder.neededFrom(partition, from, removal) as Offset;
       if (offset < (floor?.offset ?? Infinity)) floor = { holder: holder.name, offset };
     }
     return floor;
   }
 
   /** Records below this offset are committed and not held, so that they may be removed. */
-  removableEnd(partition: Partition): Offset {
-    return Math.min(partition.highWatermark, this.of(partition)?.offset ?? Infinity) as Offset;
+  removableEnd(partition: Partition, removal: Removal): Offset {
+    return Math.min(partition.highWatermark, this.of(partition, removal)?.offset ?? Infinity) as Offset;
   }
 
-  /** Resolves with undefined as soon as nothing below `endOffset` is held, or with the floor after about `timeoutMs`. */
+  /** Lets the holders find out what they need. Undefined if there is nothing to wait for. */
+  update(partition: Partition, removal: Removal): Promise<unknown> | undefined {
+    if (!partition.isLeader) return undefined;
+    const updates = this.#holders.flatMap((holder) => holder.update?.(partition, removal) ?? []);
+    return updates.length === 0 ? undefined : Promise.all(updates);
+  }
+
+  /** For DeleteRecords. Resolves with undefined as soon as nothing below `endOffset` is held, or with the floor after about `timeoutMs`. */
   async released(
     partition: Partition,
     endOffset: Offset,
@@ -122,7 +134,7 @@ export class RetentionFloors {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + timeoutMs;
     for (;;) {
-      const floor = this.of(partition);
+      const floor = this.of(partition, 'deleteRecords');
       if (floor === undefined || floor.offset >= endOffset) return undefined;
       if (!partition.isLeader || clock.monotonicMs() >= endMs) return floor;
       await new Promise<void>((resolve) => void clock.setTimer(POLL_MS, resolve));
@@ -138,7 +150,8 @@ export class RetentionFloors {
     if (!image.allows('retentionFloors')) return;
     const byLeader = new Map<BrokerId, Partition[]>();
     for (const partition of partitions) {
-      if (partition.isToLead || this.removableEnd(partition) === partition.highWatermark) continue;
+      if (partition.isToLead || this.removableEnd(partition, 'compaction') === partition.highWatermark)
+        continue;
       const leader = (partition.leaderHint?.leaderId ?? -1) as BrokerId;
       if (leader < 0 || this.#pending.has(leader)) continue;
       const held = byLeader.get(leader) ?? [];
@@ -169,6 +182,6 @@ export class RetentionFloors {
   #report({ topicId, partition: index, leaderEpoch }: FloorQuery): Offset {
     const partition = this.#options.find({ topic: undefined, topicId, partition: index });
     if (isFailure(partition) || partition.checkLeader(leaderEpoch) !== undefined) return 0 as Offset;
-    return this.removableEnd(partition);
+    return this.removableEnd(partition, 'compaction');
   }
 }

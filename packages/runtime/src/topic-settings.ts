@@ -21,6 +21,8 @@ export interface TopicSettings {
   readonly timestampAfterMaxMs: number;
   /** `share.record.ttl.ms`: the age at which records expire for share groups, in ms. Infinity: never. */
   readonly recordTtlMs: number;
+  /** `share.retention.groups` */
+  readonly retentionGroups: readonly string[];
   /** Returns the number of in-sync replicas required for acks=all, for the given replication factor. */
   readonly minInsyncReplicas: (replicaCount: number) => number;
   /** Replicas whose replication traffic is throttled, on the leader and on the follower. */
@@ -60,6 +62,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: config.get('message.timestamp.after.max.ms'),
     recordTtlMs: config.get('share.record.ttl.ms'),
+    retentionGroups: config.get('share.retention.groups'),
     minInsyncReplicas: (replicaCount) => minInsyncReplicas(config, replicaCount),
     leaderThrottled: throttledReplicas(config.get('leader.replication.throttled.replicas')),
     followerThrottled: throttledReplicas(config.get('follower.replication.throttled.replicas')),

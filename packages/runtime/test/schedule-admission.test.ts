@@ -151,13 +151,16 @@ describe('a scheduled record', () => {
     };
 
     it('is held, without delaying requests about earlier records', async () => {
-      expect(node.replicas.floors.of(partition())?.offset).to.equal(1);
+      expect(node.replicas.floors.of(partition(), 'retention')?.offset).to.equal(1);
       const accepted = (endOffset: number) =>
         node.clock.settle(node.forwarder.accepted(partition(), endOffset as Offset, 100));
       expect(await accepted(partition().lastStableOffset)).to.equal(undefined);
       expect(await accepted(3)).to.include({ error: 'OFFSET_NOT_AVAILABLE' });
       await end(true);
-      expect([node.waiting, node.replicas.floors.of(partition())]).to.deep.equal([[0, 2], undefined]);
+      expect([node.waiting, node.replicas.floors.of(partition(), 'retention')]).to.deep.equal([
+        [0, 2],
+        undefined,
+      ]);
     });
 
     it('is not called delivered after an abort, nor when the log can no longer tell', async () => {
@@ -174,7 +177,10 @@ describe('a scheduled record', () => {
 
     it('is released when the transaction is aborted', async () => {
       await end(false);
-      expect([node.waiting, node.replicas.floors.of(partition())]).to.deep.equal([[0], undefined]);
+      expect([node.waiting, node.replicas.floors.of(partition(), 'retention')]).to.deep.equal([
+        [0],
+        undefined,
+      ]);
     });
   });
 });

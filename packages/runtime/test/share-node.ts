@@ -19,6 +19,7 @@ import {
   RecordInspector,
   ShareActivator,
   SharePartitions,
+  ShareRates,
   ShareStateCoordinator,
   ShareStates,
   sizeOfDeliveries,
@@ -82,6 +83,7 @@ export class ShareNode extends ReplicaNode {
     this.#coordinator = new ShareStateCoordinator({
       ...shared,
       codecs: {} as Codecs,
+      rateLimit: () => this.settings.rateLimit,
       limits: defaultCoordinatorLimits,
       commitTimeout: { ms: 600_000, setting: 'share.coordinator.write.timeout.ms' },
     });
@@ -109,10 +111,12 @@ export class ShareNode extends ReplicaNode {
     });
     this.#partitions = new SharePartitions({
       ...{ ...shared, replicas: this.replicas, states: this.#states, settings: () => this.settings },
+      permits: new ShareRates({ ...shared, requests }, this.#coordinator),
       inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
       ...{ deadLetters, writeTimeoutMs: WRITE_TIMEOUT_MS, maxWaitingFetches: 100 },
     });
     this.#partitions.follow();
+    replicas.floors.add(this.#partitions.retention);
     this.#activator = new ShareActivator({
       ...shared,
       requests,

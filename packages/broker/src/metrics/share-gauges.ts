@@ -54,6 +54,16 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
         value: Math.max(0, context.clock.wallMs() - oldestWaitingMs) / 1_000,
       })),
   );
+  add(
+    'tidemark_share_retention_held_bytes',
+    'Size of the segments that exceed the retention limits of a partition, but are kept because a group in share.retention.groups has not finished them, as of the last retention check.',
+    ['group', 'topic', 'partition'],
+    () =>
+      sharePartitions.retentionHolds().map(({ groupId: group, partition: { topic, index }, bytes }) => ({
+        labels: { group, topic, partition: index },
+        value: bytes,
+      })),
+  );
   const byGroup = (count: Parameters<typeof sharePartitions.countsByGroup>[0]) => () =>
     [...sharePartitions.countsByGroup(count)].map(([group, value]) => ({ labels: { group }, value }));
   add(

@@ -11,7 +11,7 @@ const deadJobs = (): Argument =>
 export function declareQueue(host: Host, program: Command): void {
   const queues = program
     .command('queue')
-    .description('Inspect job queues, and resend or discard their dead jobs');
+    .description('Inspect and pause job queues, and resend or discard their dead jobs');
 
   runs(
     host,
@@ -48,6 +48,20 @@ A queue is a topic and the share group with the same name. It is listed once it 
       .option('-n, --num <count>', 'at most this many per state', countArgument('--num', 1), 100)
       .option('--after <record>', 'with --state: continue after this TOPIC:PARTITION:OFFSET'),
     async () => (await loadJobs()).listJobs,
+  );
+  runs(
+    host,
+    withCluster(queues.command('pause'))
+      .description('Stop the delivery of jobs to all workers; running jobs finish')
+      .addArgument(queue()),
+    async () => (await load()).pauseQueue,
+  );
+  runs(
+    host,
+    withCluster(queues.command('resume'))
+      .description('Deliver the jobs of a paused queue again')
+      .addArgument(queue()),
+    async () => (await load()).resumeQueue,
   );
   runs(
     host,

@@ -187,7 +187,20 @@ export interface ReplicaInfo extends TopicPartition {
   readonly standing: ReplicaStanding;
   /** A damaged batch in the log and the state of its repair. Empty if none is known. */
   readonly damage: string;
+  /** The groups in `share.retention.groups`. */
+  readonly retentionGroups: readonly RetentionGroupInfo[];
   readonly error?: TidemarkError | undefined;
+}
+
+/** A share group whose unfinished records a partition keeps, as of the leader's last retention check. */
+export interface RetentionGroupInfo {
+  readonly groupId: string;
+  /** The size of the segments that retention would remove without this group. 0 on followers. */
+  readonly heldBytes: number;
+  /** The first unfinished record; -1 if `heldBytes` is 0. */
+  readonly offset: number;
+  /** Set if the group keeps all records because it has not started, or because its state could not be read. */
+  readonly reason: string;
 }
 
 /** A broker that did not answer or returned an error. */

@@ -2,7 +2,7 @@
 // prepared everything needs no permission to create or alter.
 import { setMaxListeners } from 'node:events';
 import { TidemarkError, type Clock } from '@tidemark/core';
-import type { NewTopicSpec } from '../admin/admin-types.ts';
+import type { ConfigAlteration, ConfigResourceRef, NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
 import { pause } from '../pause.ts';
@@ -21,8 +21,8 @@ export const isDenied = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED');
 
 /** Returns a function that runs `work` until it has succeeded once. Concurrent calls share a run. */
-export function once(work: () => Promise<void>): () => Promise<void> {
-  let done: Promise<void> | undefined;
+export function once<T>(work: () => Promise<T>): () => Promise<T> {
+  let done: Promise<T> | undefined;
   return () =>
     (done ??= work().catch((error: unknown) => {
       done = undefined;
@@ -48,16 +48,22 @@ export class Provisioner {
   }
 
   /** Does not change an existing topic. */
-  ensureTopic(topic: NewTopicSpec): Promise<void> {
+  async ensureTopic(topic: NewTopicSpec): Promise<void> {
+    await this.createTopic(topic);
+  }
+
+  /** Like `ensureTopic`. Resolves with true if this call has created the topic. */
+  createTopic(topic: NewTopicSpec): Promise<boolean> {
     this.#topics.set(topic.name, topic);
     return this.#retried(async () => {
       const [found] = await this.admin.describeTopics([topic.name]);
       const error = found?.error;
       // If the application needs a topic that it may not describe, that request reports it.
-      if (error === undefined || isDenied(error)) return;
+      if (error === undefined || isDenied(error)) return false;
       if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
       const [created] = await this.admin.createTopics([topic]);
       if (created?.error !== undefined && created.error.error !== 'TOPIC_ALREADY_EXISTS') throw created.error;
+      return created?.error === undefined;
     });
   }
 
@@ -74,31 +80,40 @@ export class Provisioner {
     return restored;
   }
 
-  ensureDeadLetterTopic(name: string): Promise<void> {
-    const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': `${MAX_RECORD_BYTES}` };
-    return this.ensureTopic({ name, partitions: 1, configs });
+  /** Dead letters wait for a person, so retention does not delete them. Resolves with true if this call has created the topic. */
+  ensureDeadLetterTopic(name: string): Promise<boolean> {
+    const configs = {
+      'cleanup.policy': 'delete',
+      'max.message.bytes': `${MAX_RECORD_BYTES}`,
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+    };
+    return this.createTopic({ name, partitions: 1, configs });
   }
 
-  /** `wanted` gets the settings that the group has. It is called again if another client adds one of them meanwhile. Only changed values are written. */
-  configureGroup(
-    name: string,
-    wanted: (own: ReadonlyMap<string, string>) => Promise<Settings>,
+  /** `wanted` gets the settings that the topic or group has. It is called again if another client adds one of them meanwhile. Only changed values are written. */
+  configure(
+    resource: ConfigResourceRef,
+    wanted: (own: ReadonlyMap<string, string>) => Settings | Promise<Settings>,
   ): Promise<void> {
-    const resource = { type: 'group', name } as const;
     return this.#retried(async () => {
-      const [described] = await this.admin.describeConfigs([resource]);
-      if (described!.error !== undefined) throw described!.error;
-      const entries = described!.entries.filter(({ source }) => source === 'dynamic-group');
-      const own = new Map(entries.map((entry) => [entry.name, entry.value]));
+      const own = await this.#describe(resource);
       const settings = await wanted(own);
       const changes = Object.entries(settings).filter(([key, value]) => (own.get(key) ?? null) !== value);
       if (changes.length === 0) return;
       const expectedAbsent = Object.keys(settings).filter((key) => !own.has(key));
-      const [altered] = await this.admin.alterConfigs([
-        { resource, changes: Object.fromEntries(changes), expectedAbsent },
-      ]);
-      if (altered?.error !== undefined) throw altered.error;
+      await this.#alter({ resource, changes: Object.fromEntries(changes), expectedAbsent });
     });
+  }
+
+  /** The settings that were set for the topic or group. */
+  settingsOf(resource: ConfigResourceRef): Promise<ReadonlyMap<string, string>> {
+    return this.#retried(() => this.#describe(resource));
+  }
+
+  /** Writes the settings, also if they are unchanged. */
+  alter(resource: ConfigResourceRef, changes: Settings): Promise<void> {
+    return this.#retried(() => this.#alter({ resource, changes }));
   }
 
   close(): Promise<void> {
@@ -107,13 +122,24 @@ export class Provisioner {
     return this.admin.close();
   }
 
+  async #describe(resource: ConfigResourceRef): Promise<ReadonlyMap<string, string>> {
+    const [described] = await this.admin.describeConfigs([resource]);
+    if (described!.error !== undefined) throw described!.error;
+    const entries = described!.entries.filter(({ source }) => source === `dynamic-${resource.type}`);
+    return new Map(entries.map((entry) => [entry.name, entry.value]));
+  }
+
+  async #alter(alteration: ConfigAlteration): Promise<void> {
+    const [altered] = await this.admin.alterConfigs([alteration]);
+    if (altered?.error !== undefined) throw altered.error;
+  }
+
   /** The admin client sends a change only once. These changes can be repeated. */
-  async #retried(work: () => Promise<void>): Promise<void> {
+  async #retried<T>(work: () => Promise<T>): Promise<T> {
     const endMs = this.#clock.monotonicMs() + RETRY_FOR_MS;
     for (;;) {
       try {
-        await work();
-        return;
+        return await work();
       } catch (error) {
         const isRetriable =
           error instanceof TidemarkError &&

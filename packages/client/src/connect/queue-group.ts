@@ -1,7 +1,8 @@
 // The settings of the share group behind a queue. Options of the application replace what the group has. Defaults apply only where it has nothing,
 // so they undo neither the options of another process nor the changes of an operator.
 import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/core';
-import type { Provisioner, Settings } from './provisioner.ts';
+import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
+import { rateLimitSettings, type RateLimit } from './queue-controls.ts';
 import { defaultDeadLetterTopic, retryPolicy, type RetryOptions } from './retries.ts';
 
 const DEFAULTS: Settings = {
@@ -13,27 +14,59 @@ const DEFAULTS: Settings = {
   'share.expiration.enable': 'true',
 };
 
-export function configureQueueGroup(
+export interface GroupOptions extends RetryOptions {
+  /** Limits how many attempts start, over all workers. Null removes the limit. Default: the queue keeps the limit that it has. */
+  readonly rateLimit?: RateLimit | null | undefined;
+}
+
+export async function configureQueueGroup(
   provisioner: Provisioner,
   group: string,
-  { attempts, backoff, deadLetterTopic }: RetryOptions,
+  options: GroupOptions,
   role: 'producer' | 'worker',
 ): Promise<void> {
-  return provisioner.configureGroup(group, async (own) => {
-    // The client that sets the topic owns the dead letters and must be allowed to read the queue, so the default is left to workers.
-    const fallback =
-      own.get(DEAD_LETTER_TOPIC_CONFIG) ?? (role === 'worker' ? defaultDeadLetterTopic(group) : null);
-    const topic = deadLetterTopic ?? fallback;
+  try {
+    await configure(provisioner, group, options, role);
+  } catch (error) {
+    if (role === 'worker' || !isDenied(error)) throw error;
+    // A process that may only add jobs can share the declaration of the queue with its workers. It may not own the dead letters.
+    if (options.deadLetterTopic !== undefined)
+      await configureQueueGroup(provisioner, group, { ...options, deadLetterTopic: undefined }, role);
+  }
+}
+
+/** The client that writes the name of the dead-letter topic becomes the owner of the dead letters, so an unchanged name is not written. */
+async function configure(
+  provisioner: Provisioner,
+  group: string,
+  { attempts, backoff, deadLetterTopic, rateLimit }: GroupOptions,
+  role: 'producer' | 'worker',
+): Promise<void> {
+  const resource = { type: 'group', name: group } as const;
+  let recreated: string | undefined;
+  await provisioner.configure(resource, async (own) => {
+    const current = own.get(DEAD_LETTER_TOPIC_CONFIG);
+    // The owner must be allowed to read the queue, so the default is left to workers.
+    const topic = deadLetterTopic ?? current ?? (role === 'worker' ? defaultDeadLetterTopic(group) : null);
     // An operator can switch dead letters off with an empty name.
-    if (topic) await provisioner.ensureDeadLetterTopic(topic);
+    if (topic && (role === 'worker' || topic !== current)) {
+      const isCreated = await provisioner.ensureDeadLetterTopic(topic);
+      if (isCreated && topic === current) recreated = topic;
+    }
     const keepsBackoff =
       backoff === undefined && [...own.keys()].some((name) => name.startsWith('share.retry.'));
     return {
       ...Object.fromEntries(Object.entries(DEFAULTS).filter(([name]) => !own.has(name))),
       ...(keepsBackoff ? {} : retrySettings(retryPolicy(backoff))),
       ...(attempts === undefined ? {} : { 'share.delivery.count.limit': `${attempts}` }),
+      ...(rateLimit === undefined ? {} : rateLimitSettings(rateLimit)),
       [DEAD_LETTER_TOPIC_CONFIG]: topic,
     };
+  });
+  if (recreated === undefined) return;
+  // Brokers write no dead letters to a topic that another user than the owner has created again. They report that if this is denied.
+  await provisioner.alter(resource, { [DEAD_LETTER_TOPIC_CONFIG]: recreated }).catch((error: unknown) => {
+    if (!isDenied(error)) throw error;
   });
 }
 
@@ -44,14 +77,10 @@ export function configureQueueGroup(
 export async function restoreQueueGroup(
   provisioner: Provisioner,
   group: string,
-  options: RetryOptions,
+  options: GroupOptions,
 ): Promise<void> {
-  let wanted: RetryOptions = {};
-  await provisioner.configureGroup(group, (own) => {
-    if (own.size === 0) wanted = options;
-    return Promise.resolve({});
-  });
-  await configureQueueGroup(provisioner, group, wanted, 'worker');
+  const own = await provisioner.settingsOf({ type: 'group', name: group });
+  await configureQueueGroup(provisioner, group, own.size === 0 ? options : {}, 'worker');
 }
 
 /** A group cannot have both kinds of delays. */

@@ -10,17 +10,19 @@ import { durationMs, type Duration } from './duration.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, resultOf } from './job-results.ts';
-import { isDenied, once } from './provisioner.ts';
-import { configureQueueGroup, restoreQueueGroup } from './queue-group.ts';
+import { once } from './provisioner.ts';
+import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
+import { configureQueueGroup, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
+import { ensureQueueTopic, watchRecreation } from './queue-retention.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
-import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
+import { MAX_ATTEMPTS, retryPolicy } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { Write } from './transaction-buffer.ts';
 
-/** `attempts`, `backoff` and `deadLetterTopic` are stored in the cluster, and apply to all jobs and workers of the queue. */
-export interface QueueOptions<T> extends RetryOptions, FormatOptions<T> {
+/** `attempts`, `backoff`, `deadLetterTopic` and `rateLimit` are stored in the cluster, and apply to all jobs and workers of the queue. */
+export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
   /** Applies when the topic is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
   readonly partitions?: number | undefined;
 }
@@ -46,14 +48,18 @@ export interface ProcessOptions extends TimeLimitOptions {
 }
 
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
-const queueOptions = knownProperties<QueueOptions<never>>({
-  attempts: true,
-  backoff: true,
-  deadLetterTopic: true,
-  partitions: true,
-  serializer: true,
-  deserializer: true,
-});
+const queueOptions = knownProperties<QueueOptions<never>>(
+  {
+    attempts: true,
+    backoff: true,
+    deadLetterTopic: true,
+    partitions: true,
+    rateLimit: true,
+    serializer: true,
+    deserializer: true,
+  },
+  { limiter: 'use rateLimit' },
+);
 const addOptions = knownProperties<AddOptions>(
   { key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
   {
@@ -75,7 +81,10 @@ const requestOptions = knownProperties<QueueRequestOptions>({
   timeout: true,
 });
 const listOptions = knownProperties<ListJobsOptions>({ limit: true, after: true });
-const processOptions = knownProperties<ProcessOptions>({ concurrency: true, maxProcessingTime: true });
+const processOptions = knownProperties<ProcessOptions>(
+  { concurrency: true, maxProcessingTime: true },
+  { limiter: `use rateLimit, and ${PER_QUEUE}`, rateLimit: PER_QUEUE },
+);
 
 /** `T` is the type of the jobs' data, `R` that of the handler's result. Invalid options fail with INVALID_REQUEST. */
 export class Queue<T = unknown, R = unknown> {
@@ -85,32 +94,34 @@ export class Queue<T = unknown, R = unknown> {
   readonly #setUpToAdd: () => Promise<void>;
   readonly #setUpToProcess: () => Promise<void>;
   readonly #restore: () => Promise<void>;
+  readonly #onStored: NonNullable<Write['onStored']>;
+  #groupOptions: GroupOptions;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
     requireName('queue', name, replyTopicOf(''));
     requireKnown('queue', queueOptions, options);
-    const { attempts, backoff, deadLetterTopic, partitions } = options;
-    requireWhole('attempts', attempts, 2, MAX_ATTEMPTS);
+    const { attempts, backoff, deadLetterTopic, partitions, rateLimit } = options;
+    requireWhole('attempts', attempts, 1, MAX_ATTEMPTS);
     requireWhole('partitions', partitions, 1);
     retryPolicy(backoff);
+    if (rateLimit !== undefined) rateLimitSettings(rateLimit);
     if (deadLetterTopic !== undefined) requireDeadLetterTopic(deadLetterTopic, name);
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
-    const createTopic = once(() => clients.provisioner.ensureTopic({ name, partitions }));
+    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit };
+    this.#onStored = watchRecreation(clients, name);
+    const createTopic = once(() => ensureQueueTopic(clients.provisioner, { name, partitions }));
     this.#setUpToProcess = once(async () => {
       await createTopic();
-      await configureQueueGroup(clients.provisioner, name, options, 'worker');
+      await configureQueueGroup(clients.provisioner, name, this.#groupOptions, 'worker');
     });
-    this.#restore = () => restoreQueueGroup(clients.provisioner, name, options);
+    this.#restore = () => restoreQueueGroup(clients.provisioner, name, this.#groupOptions);
     this.#setUpToAdd = once(async () => {
       await createTopic();
-      if ((attempts ?? backoff ?? deadLetterTopic) === undefined) return;
-      // A process that may only add jobs can share the declaration of the queue with its workers.
-      await configureQueueGroup(clients.provisioner, name, options, 'producer').catch((error: unknown) => {
-        if (!isDenied(error)) throw error;
-      });
+      if (Object.values(this.#groupOptions).every((value) => value === undefined)) return;
+      await configureQueueGroup(clients.provisioner, name, this.#groupOptions, 'producer');
     });
   }
 
@@ -121,7 +132,7 @@ export class Queue<T = unknown, R = unknown> {
   add(data: T, options: AddOptions = {}): Promise<void> {
     return this.#clients.write(() => {
       requireKnown('add', addOptions, options);
-      return { record: this.#record(data, options), setUp: this.#setUpToAdd };
+      return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
     }, options.transaction);
   }
 
@@ -196,6 +207,31 @@ export class Queue<T = unknown, R = unknown> {
       restore: this.#restore,
     };
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
+  }
+
+  /**
+   * Stops the delivery of jobs to all workers, until `resume`. When it resolves, the brokers hand out no further job. Running jobs continue, and jobs
+   * can still be added.
+   */
+  pause(): Promise<void> {
+    return this.#clients.call(() => setPaused(this.#clients, this.name, true));
+  }
+
+  resume(): Promise<void> {
+    return this.#clients.call(() => setPaused(this.#clients, this.name, false));
+  }
+
+  isPaused(): Promise<boolean> {
+    return this.#clients.call(() => isPaused(this.#clients.provisioner, this.name));
+  }
+
+  /** Changes the rate limit for all workers, or removes it with null. A process that starts with the option `rateLimit` replaces it again. */
+  setRateLimit(rateLimit: RateLimit | null): Promise<void> {
+    return this.#clients.call(async () => {
+      const settings = rateLimitSettings(rateLimit);
+      this.#groupOptions = { ...this.#groupOptions, rateLimit: undefined };
+      await this.#clients.provisioner.alter({ type: 'group', name: this.name }, settings);
+    });
   }
 
   /** The number of jobs in each state. */

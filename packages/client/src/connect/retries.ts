@@ -3,7 +3,7 @@ import { TidemarkError, type RetryPolicy } from '@tidemark/core';
 import { durationMs, type Duration } from './duration.ts';
 
 export interface RetryOptions {
-  /** How often the handler is called before the job or record becomes a dead letter. Up to 100, and at least 2 for a queue. Default: 5. */
+  /** How often the handler is called before the job or record becomes a dead letter. From 1 to 100. Default: 5. */
   readonly attempts?: number | undefined;
   /**
    * The delay after the first failure, which doubles with each further one, up to an hour. Or a list of delays, whose last one repeats. Each delay

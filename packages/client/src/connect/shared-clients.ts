@@ -71,12 +71,14 @@ export class SharedClients {
         const text = 'transaction must be that of tidemark.transaction() or of a handler of Topic.process()';
         throw new TidemarkError('INVALID_REQUEST', text);
       }
-      const { record, setUp } = create();
+      const { record, setUp, onStored } = create();
       await setUp();
       const { writes } = this.provisioner;
       writes.began(record.topic);
       try {
-        await (this.#producer ??= this.#createProducer()).send(record);
+        const receipt = await (this.#producer ??= this.#createProducer()).send(record);
+        const checking = onStored?.(receipt.topicId);
+        if (checking !== undefined) await checking;
       } finally {
         writes.ended(record.topic);
       }

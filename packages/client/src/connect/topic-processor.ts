@@ -80,7 +80,7 @@ export class TopicProcessor<T> implements WorkerLoop {
   readonly #consumer: Consumer<string>;
   readonly #writer: TransactionWriter;
   readonly #limit: TimeLimit;
-  readonly #setUpDeadLetters: () => Promise<void>;
+  readonly #setUpDeadLetters: () => Promise<unknown>;
   /** By partition. */
   readonly #failures = new Map<number, Failure>();
   readonly #pausedUntilMs = new Map<number, number>();

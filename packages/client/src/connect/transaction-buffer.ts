@@ -8,7 +8,9 @@ import type { ProducerRecord } from '../producer/producer-record.ts';
 export interface Write {
   readonly record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
-  readonly setUp: () => Promise<void>;
+  readonly setUp: () => Promise<unknown>;
+  /** Called when the record is stored, unless it is part of a transaction. Must not reject. */
+  readonly onStored?: (topicId: string) => Promise<void> | undefined;
 }
 
 /** The default of a producer's `buffer.memory`. */

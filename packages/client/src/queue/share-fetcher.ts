@@ -235,6 +235,7 @@ export class ShareFetcher<K, V> {
       if (refused !== undefined) throw refused;
       this.#failures = 0;
       this.usedAddresses.add(address);
+      this.#starts.isUrgent = answer.rateLimited;
       const { lockDurationMs: lockMs, waitedMs } = answer;
       const lock = { memberId, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
       for (const result of answer.results) this.#received(id, result, lock);

@@ -40,6 +40,8 @@ export class StartReports<K, V> {
   #starting: Starting<K, V> | undefined;
   /** The last suspect that has to be processed without other such suspects. */
   #alone: LockedRecords | undefined;
+  /** The group has a rate limit, in which a record counts from the report of its start. */
+  isUrgent = false;
 
   constructor(options: StartReportsOptions) {
     this.#options = options;
@@ -74,7 +76,8 @@ export class StartReports<K, V> {
     const { forwardsJobs, inProgress } = this.#options;
     // A forwarded job may wait behind the others.
     if (rule === 'SHARE_START_RULE_REPORT' && !(forwardsJobs && inProgress() > 0)) {
-      if (this.#unreported.push(delivered.locked) === 1) this.#reportTimer.setAt(this.#nowMs + REPORT_MS);
+      if (this.#unreported.push(delivered.locked) === 1)
+        this.#reportTimer.setAt(this.#nowMs + (this.isUrgent ? 0 : REPORT_MS));
     }
     return delivered;
   }

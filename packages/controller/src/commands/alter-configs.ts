@@ -28,6 +28,7 @@ import {
   type Owner,
   type TypeOf,
 } from '@tidemark/core';
+import { checkConfigLevel } from '../config-levels.ts';
 import { checkCleanupPolicy, ownerRecords } from '../dead-letter-topics.ts';
 import { resultOf, wordOf } from '../fields.ts';
 import { applyRecords } from '../image-builder.ts';
@@ -275,6 +276,8 @@ function alter(
     names.add(name);
     const text = value === undefined ? undefined : storedConfigText(image, table, name, value);
     if (text === current.get(name)) continue;
+    const tooNew = text === undefined ? undefined : checkConfigLevel(image, name, text);
+    if (tooNew !== undefined) return tooNew;
     if (text === undefined) next.delete(name);
     else next.set(name, text);
     records.push(record(name, text ?? null));

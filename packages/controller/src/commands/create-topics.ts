@@ -21,6 +21,7 @@ import {
   type TopicName,
   type TypeOf,
 } from '@tidemark/core';
+import { checkConfigLevel } from '../config-levels.ts';
 import { recreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultOf, signed, textMap } from '../fields.ts';
 import { metricName, type MetadataImage, type TopicImage } from '../metadata-image.ts';
@@ -101,6 +102,10 @@ export const createTopics = command({
       const replicationFactor = replicas[0]!.length;
       const problems = checkTopicOverrides(topic.configs);
       if (problems.length > 0) return { ...failure('INVALID_CONFIG', describeProblems(problems)), name };
+      for (const [key, value] of topic.configs) {
+        const tooNew = checkConfigLevel(context.image, key, value);
+        if (tooNew !== undefined) return { ...tooNew, name };
+      }
 
       quota.take(replicas.length);
       newNames.set(metricName(name), name);

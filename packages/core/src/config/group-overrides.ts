@@ -5,6 +5,7 @@ import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-confi
 import { Config, configTable, type ConfigSetting } from './config.ts';
 import {
   boolean,
+  int,
   long,
   oneOf,
   string,
@@ -21,6 +22,10 @@ import { shareRetryRule, shareRetrySpecs } from './share-retry.ts';
 import type { ConfigProblem, ConfigSource } from './problem.ts';
 
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
+export const PAUSED_CONFIG = 'share.paused';
+export const RATE_LIMIT_MAX_CONFIG = 'share.rate.limit.max';
+export const RATE_LIMIT_WINDOW_CONFIG = 'share.rate.limit.window.ms';
+export const MAX_RATE_WINDOW_MS = 7 * 24 * 3_600_000;
 
 const SESSION = { min: 45_000, max: 60_000 };
 const HEARTBEAT = { min: 5_000, max: 15_000 };
@@ -32,7 +37,7 @@ const groupToBrokerConfig = {
   'share.session.timeout.ms': ['group.share.session.timeout.ms', SESSION],
   'share.heartbeat.interval.ms': ['group.share.heartbeat.interval.ms', HEARTBEAT],
   'share.record.lock.duration.ms': ['group.share.record.lock.duration.ms', {}],
-  'share.delivery.count.limit': ['group.share.delivery.count.limit', {}],
+  'share.delivery.count.limit': ['group.share.delivery.count.limit', { min: 1 }],
   'share.partition.max.record.locks': ['group.share.partition.max.record.locks', {}],
 } as const satisfies Record<string, readonly [ConfigName<BrokerSpecs>, Partial<ConfigSpec>]>;
 
@@ -90,6 +95,26 @@ export const groupOnlySpecs = {
     ...ofGroup,
     ...{ own: true, min: 1, noLimit: -1, unit: 'ms' },
     doc: 'How much older a record counts for each level of its priority. So a record with priority 5 overtakes those with priority 4 that were written up to this time before it, and records with a low priority do not wait forever. -1: records with a higher priority are always first.',
+  }),
+  [PAUSED_CONFIG]: boolean(false, {
+    ...ofGroup,
+    own: true,
+    doc: 'Whether the members of a share group get no records. They can still acknowledge and renew those that they have. A request that sets it returns when all brokers have applied it.',
+  }),
+  [RATE_LIMIT_MAX_CONFIG]: long(NO_LIMIT, {
+    ...ofGroup,
+    own: true,
+    min: 1,
+    noLimit: -1,
+    doc: 'How many records the members of a share group may start within any `share.rate.limit.window.ms`, over all members and partitions. Each attempt counts. -1: no limit.',
+  }),
+  [RATE_LIMIT_WINDOW_CONFIG]: int(1_000, {
+    ...ofGroup,
+    own: true,
+    min: 1,
+    max: MAX_RATE_WINDOW_MS,
+    unit: 'ms',
+    doc: 'The length of the sliding window of `share.rate.limit.max`.',
   }),
   'share.retry.delays': { ...shareRetrySpecs['share.retry.delays'], ...ofGroup },
   'share.retry.backoff.ms': { ...shareRetrySpecs['share.retry.backoff.ms'], ...ofGroup },

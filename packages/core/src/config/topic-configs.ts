@@ -4,7 +4,7 @@
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
 import { isInternalTopic } from '../internal-topics.ts';
 import { Config, configTable, specOf, type ConfigSetting } from './config.ts';
-import { boolean, long, type ConfigName, type ConfigSpec } from './descriptor.ts';
+import { boolean, list, long, type ConfigName, type ConfigSpec, type ConfigValue } from './descriptor.ts';
 import { kafkaTopicSpecs } from './kafka-overrides.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from './overrides.ts';
@@ -38,6 +38,28 @@ export const topicToBrokerConfig = {
   'unclean.leader.election.enable': 'unclean.leader.election.enable',
 } as const satisfies Record<string, ConfigName<BrokerSpecs>>;
 
+export const RETENTION_GROUPS_CONFIG = 'share.retention.groups';
+const MAX_RETENTION_GROUPS = 100;
+const MAX_RETENTION_GROUP_LENGTH = 1_000;
+
+function retentionGroupsProblem(value: ConfigValue) {
+  const groups = value as readonly string[];
+  if (groups.length > MAX_RETENTION_GROUPS)
+    return { cause: `has more than ${MAX_RETENTION_GROUPS} groups`, remedy: 'Remove some.' };
+  if (groups.every(({ length }) => length <= MAX_RETENTION_GROUP_LENGTH)) return undefined;
+  return {
+    cause: `has a group ID with more than ${MAX_RETENTION_GROUP_LENGTH} characters`,
+    remedy: 'Use a shorter one.',
+  };
+}
+
+/** The groups in a value of `share.retention.groups`. */
+export const retentionGroupsOf = (value = ''): readonly string[] =>
+  value
+    .split(',')
+    .map((group) => group.trim())
+    .filter((group) => group !== '');
+
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {
   ...throttledReplicaSpecs,
@@ -51,6 +73,13 @@ const topicOnlySpecs = {
   'share.record.ttl.ms': long(NO_LIMIT, {
     ...{ own: true, scope: 'topic', dynamic: true, min: 1, noLimit: -1, unit: 'ms' },
     doc: 'How long after its timestamp a record of this topic expires for all share groups. If a group has a setting with this name, too, the shorter time counts. Consumer groups still get expired records. -1: never.',
+  }),
+  [RETENTION_GROUPS_CONFIG]: list([], {
+    own: true,
+    scope: 'topic',
+    dynamic: true,
+    check: retentionGroupsProblem,
+    doc: 'Share groups whose unfinished records retention and compaction must keep. A partition keeps everything from the first record that one of them has not finished, and all records until the group has started. So it can exceed `retention.ms` and `retention.bytes` without limit. DeleteRecords still deletes them. Deleting a group removes it from this list.',
   }),
 };
 

@@ -212,7 +212,7 @@ const groups: readonly IntendedDifference[] = [
     text: 'Streams groups (KIP-1071) are not supported. Kafka Streams works with its default, `group.protocol=classic`.',
   },
   {
-    text: 'Share groups (KIP-932) differ in a few points. If a lock expires or a connection fails, the delivery counts only if the record was alone in its response. The records are then delivered one per response, so that one that crashes its consumer does not use up the attempts of the others. A late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [queues.md](queues.md).',
+    text: 'Share groups (KIP-932) differ in a few points. If a lock expires or a connection fails, the delivery counts only if the record was alone in its response. The records are then delivered one per response, so that one that crashes its consumer does not use up the attempts of the others. A late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). A group can have `share.delivery.count.limit=1`. Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [queues.md](queues.md).',
     matches: [
       match('ShareFetch.errorCode', 'NONE', 'UNKNOWN_MEMBER_ID', /^ShareFetch\/new session memberId="~/),
     ],
@@ -310,12 +310,12 @@ const administration: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Topics also have the settings `flush.policy`, `search.index.enable` and `share.record.ttl.ms`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
+    text: 'Topics also have the settings `flush.policy`, `search.index.enable`, `share.record.ttl.ms` and `share.retention.groups`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
     matches: [
       match(
         CONFIGS,
         'missing',
-        /flush.policy|search.index.enable|share.record.ttl.ms/,
+        /flush.policy|search.index.enable|share.record.ttl.ms|share.retention.groups/,
         /^(CreateTopics|DescribeConfigs)/,
       ),
       match(

@@ -33,17 +33,29 @@ export class LogRetention {
     return (await this.#countExpired(nowMs, highWatermark)) === segments.count;
   }
 
+  /** The size of the expired segments, in bytes. */
+  async expiredBytes(nowMs: number, highWatermark: number): Promise<number> {
+    const count = await this.#countExpired(nowMs, highWatermark);
+    const expired = this.#state.segments.all().slice(0, count);
+    return expired.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
   /**
    * Removes expired segments and returns their number. Keeps the segments from `revertible()` on: while writes are pending, a full disk can
-   * revert the log to that segment.
+   * revert the log to that segment. Keeps the records from `keptFrom()` on.
    */
-  async run(nowMs: number, highWatermark: number, revertible: () => Segment | undefined): Promise<number> {
+  async run(
+    nowMs: number,
+    highWatermark: number,
+    revertible: () => Segment | undefined,
+    keptFrom: () => number,
+  ): Promise<number> {
     const { segments } = this.#state;
     const expired = await this.#countExpired(nowMs, highWatermark);
     // Evaluated after the await. Appends queued from now on can only be reverted to the segment that is active now.
     const last = revertible() ?? segments.active;
-    const count = Math.min(expired, segments.floorIndex(last.baseOffset));
-    if (count === 0) return 0;
+    const count = Math.min(expired, segments.floorIndex(Math.min(last.baseOffset, keptFrom())));
+    if (count <= 0) return 0;
     await this.#remove(count, segments.at(count)!.baseOffset);
     return count;
   }

@@ -3425,6 +3425,7 @@ export interface ReplicaDescription {
   'leader'?: (LeaderStanding | null);
   'follower'?: (FollowerStanding | null);
   'damage'?: (string);
+  'retentionGroups'?: (RetentionGroup)[];
 }
 
 export interface ReplicaDescriptionOutput {
@@ -3447,6 +3448,7 @@ export interface ReplicaDescriptionOutput {
   'leader': (LeaderStandingOutput | null);
   'follower': (FollowerStandingOutput | null);
   'damage': (string);
+  'retentionGroups': (RetentionGroupOutput)[];
 }
 
 export interface RescheduleRecordsRequest {
@@ -3479,6 +3481,20 @@ export interface RescheduledRecordOutput {
   'partition': (number);
   'offset': (number);
   'deliverAtMs': (number);
+}
+
+export interface RetentionGroup {
+  'groupId'?: (string);
+  'heldBytes'?: (number);
+  'offset'?: (number);
+  'reason'?: (string);
+}
+
+export interface RetentionGroupOutput {
+  'groupId': (string);
+  'heldBytes': (number);
+  'offset': (number);
+  'reason': (string);
 }
 
 export interface ScheduleChange {
@@ -3856,6 +3872,7 @@ export interface ShareFetchResponse {
   'throttleMs'?: (number);
   'lockDurationMs'?: (number);
   'waitedMs'?: (number);
+  'rateLimited'?: (boolean);
 }
 
 export interface ShareFetchResponseOutput {
@@ -3864,6 +3881,7 @@ export interface ShareFetchResponseOutput {
   'throttleMs': (number);
   'lockDurationMs': (number);
   'waitedMs': (number);
+  'rateLimited': (boolean);
 }
 
 export interface ShareFetchResult {

@@ -13,6 +13,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { deathCauses, type StateBatch, type StoredRecordState, type StoredHold } from './share-state.ts';
+import { decodeStartsRecord, STARTS_KEY, type StartsRecord } from './stored-starts.ts';
 
 /** A partition of a topic, as consumed by a share group. */
 export interface SharePartitionId {
@@ -133,10 +134,11 @@ function field(write: (writer: KafkaWriter) => void): Uint8Array {
 export function decodeShareStateRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedRecord<ShareStateRecord> {
+): DecodedRecord<ShareStateRecord | StartsRecord> {
   try {
     const reader = new KafkaReader(key);
     const code = reader.int16();
+    if (code === STARTS_KEY) return { ok: true, record: decodeStartsRecord(reader, value) };
     const type = TYPES[code];
     if (type === undefined) return tooNew(`a key of type ${code}`);
     const groupId = reader.string();

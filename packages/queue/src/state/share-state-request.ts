@@ -3,6 +3,7 @@
 import type { Failure, RequestId } from '@tidemark/core';
 import type { SharePartitionId, ShareSnapshot } from './share-state-record.ts';
 import type { ShareStateChange } from './share-state.ts';
+import type { StoredStarts } from './stored-starts.ts';
 
 /**
  * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is newer. A repeated request changes
@@ -48,10 +49,18 @@ export interface DeleteShareState {
 
 export type ShareStateRequest = InitializeShareState | ReadShareState | WriteShareState | DeleteShareState;
 
+/** Replaces the recent starts of a group, or deletes them. */
+export interface WriteStarts {
+  readonly type: 'writeStarts';
+  readonly requestId: RequestId;
+  readonly groupId: string;
+  readonly value: StoredStarts | undefined;
+}
+
 export type ReadShareStateResponse = { readonly ok: true; readonly state: ShareSnapshot } | Failure;
 
 export interface ShareStateReply {
-  readonly type: ShareStateRequest['type'];
+  readonly type: ShareStateRequest['type'] | WriteStarts['type'];
   readonly requestId: RequestId;
   /** A success of `read` has the fields of `ReadShareStateResponse`. */
   readonly response: { readonly ok: true } | ReadShareStateResponse;

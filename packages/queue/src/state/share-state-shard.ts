@@ -10,6 +10,7 @@ import {
   MAX_STRING_BYTES,
   NO_OUTPUT,
   Timeline,
+  type EncodedRecord,
   type Failure,
   type Shard,
   type ShardOutput,
@@ -24,11 +25,12 @@ import {
   type ShareSnapshot,
   type ShareStateRecord,
 } from './share-state-record.ts';
-import type { ShareStateReply, ShareStateRequest } from './share-state-request.ts';
+import type { ShareStateReply, ShareStateRequest, WriteStarts } from './share-state-request.ts';
+import { encodeStartsRecord, type StartsRecord, type StoredStarts } from './stored-starts.ts';
 
 export interface ShareStateTypes {
-  readonly request: ShareStateRequest;
-  readonly record: ShareStateRecord;
+  readonly request: ShareStateRequest | WriteStarts;
+  readonly record: ShareStateRecord | StartsRecord;
   readonly reply: ShareStateReply;
 }
 
@@ -53,16 +55,27 @@ export const shareStateKey = ({ groupId, topicId, partition }: SharePartitionId)
 export class ShareStateShard implements Shard<ShareStateTypes> {
   /** A large state has many updates, and each contains the changes of the earlier ones. */
   readonly skipsReplaced = true;
-  readonly encode = encodeShareStateRecord;
   readonly decode = decodeShareStateRecord;
   readonly #states = new Timeline<KnownState>();
+  /** By group. */
+  readonly #starts = new Timeline<StoredStarts>();
   #serving: 'loading' | 'active' | 'resigned' = 'loading';
 
-  nameOf({ id }: ShareStateRecord): string {
+  encode(record: ShareStateTypes['record']): EncodedRecord {
+    return record.type === 'starts' ? encodeStartsRecord(record) : encodeShareStateRecord(record);
+  }
+
+  nameOf(record: ShareStateTypes['record']): string {
+    if (record.type === 'starts') return `the rate limit of share group ${record.groupId}`;
+    const { id } = record;
     return `partition ${id.topicId}-${id.partition} of share group ${id.groupId}`;
   }
 
-  replay(record: ShareStateRecord, offset: number): void {
+  replay(record: ShareStateTypes['record'], offset: number): void {
+    if (record.type === 'starts') {
+      this.#starts.set(offset, record.groupId, STATE, record.value);
+      return;
+    }
     const key = shareStateKey(record.id);
     if (record.type === 'snapshot') {
       const { id, value } = record;
@@ -79,11 +92,13 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
 
   committed(highWatermark: number): ShareStateOutput {
     this.#states.commit(highWatermark);
+    this.#starts.commit(highWatermark);
     return NO_OUTPUT;
   }
 
   revertTo(endOffset: number): void {
     this.#states.revertTo(endOffset);
+    this.#starts.revertTo(endOffset);
   }
 
   activate(): ShareStateOutput {
@@ -92,7 +107,12 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return NO_OUTPUT;
   }
 
-  handle(request: ShareStateRequest, time: ShardTime): ShareStateOutput {
+  handle(request: ShareStateTypes['request'], time: ShardTime): ShareStateOutput {
+    if (request.type === 'writeStarts') {
+      if (this.#serving !== 'active') return this.#answered(request, failure('NOT_COORDINATOR'));
+      const { groupId, value } = request;
+      return this.#answered(request, { ok: true }, [{ type: 'starts', groupId, value }]);
+    }
     const state = this.#latest(shareStateKey(request.id));
     const refused = this.#refusal(request, state);
     if (refused !== undefined) return this.#answered(request, refused);
@@ -130,6 +150,12 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
   /** All committed states. */
   *states(): Generator<ShareSnapshot & { readonly id: SharePartitionId }> {
     for (const key of this.#states.committedOwners()) yield this.#states.committed(key).get(STATE)!;
+  }
+
+  /** The committed starts, by group. */
+  *starts(): Generator<readonly [string, StoredStarts]> {
+    for (const groupId of this.#starts.committedOwners())
+      yield [groupId, this.#starts.committed(groupId).get(STATE)!];
   }
 
   /** Deletes the states of topics that do not exist. Call it again while it returns records. */
@@ -180,9 +206,9 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
   }
 
   #answered(
-    { type, requestId }: ShareStateRequest,
+    { type, requestId }: ShareStateTypes['request'],
     response: ShareStateReply['response'],
-    records: readonly ShareStateRecord[] = [],
+    records: ShareStateOutput['records'] = [],
   ): ShareStateOutput {
     return { ...NO_OUTPUT, records, replies: [{ type, requestId, response }] };
   }

@@ -39,6 +39,7 @@ function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseA
   writer.int(3, response.throttleMs ?? 0);
   writer.int(4, response.lockDurationMs ?? 0);
   writer.int(5, response.waitedMs ?? 0);
+  writer.int(6, response.rateLimited === true ? 1 : 0);
 }
 
 function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseAnswer): void {

@@ -2,6 +2,7 @@
 
 import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogFolder } from '@tidemark/log';
+import { serveBrokerBarriers } from '../broker-barrier.ts';
 import { BrokerLifecycle } from '../broker-lifecycle.ts';
 import { FullDisk } from '../full-disk.ts';
 import { InternalProducer } from '../internal-producer.ts';
@@ -14,6 +15,7 @@ import {
   ShareActivator,
   ShareMembers,
   SharePartitions,
+  ShareRates,
   ShareStateCoordinator,
   ShareStates,
   shareStateTopicSettings,
@@ -334,6 +336,7 @@ export function shareParts(
     ...shares,
     ...{ self, clock, codecs, onError, onFatal },
     image: () => replicas.image,
+    rateLimit: (groupId) => shares.settings(metadata.image, groupId).rateLimit,
   });
   shareStateCoordinator.follow({ followLeaderships: (listener) => replicas.followLeaderships(listener) });
   const topic = new InternalTopic(metadata, shareStateTopicSettings(config));
@@ -346,9 +349,21 @@ export function shareParts(
     ...shares,
     ...{ clock, replicas, states: shareStates, deadLetters, onError, onFatal },
     inspector: new RecordInspector({ clock, codecs }),
+    permits: new ShareRates(shared, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
+    onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
+      log.warn(
+        { partition: name, group: groupId, offset, bytes, reason: error?.message },
+        'retention waits for a share group in share.retention.groups; let its workers finish the records, delete them, or delete the group',
+      ),
   });
   sharePartitions.follow();
+  replicas.floors.add(sharePartitions.retention);
+  metadata.onImage(() => {
+    sharePartitions.settingsChanged();
+    shareStateCoordinator.settingsChanged();
+  });
+  serveBrokerBarriers(metadata);
   groups.useShareStates(shareStates);
   const shareMembers = new ShareMembers({
     ...shared,

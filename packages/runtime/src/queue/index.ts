@@ -5,6 +5,7 @@ export { sizeOf as sizeOfDeliveries, type ShareFetchAnswer, type ShareFetchReque
 export { SharePartitionLeader, type Delivery } from './share-partition-leader.ts';
 export { SharePartitions, type SharePartitionsOptions } from './share-partitions.ts';
 export { shareGroupSettings, shareStateTopicSettings, type ShareGroupSettings } from './share-settings.ts';
+export { ShareRates } from './share-rates.ts';
 export { ShareStateCoordinator, type ShareStateCoordinatorOptions } from './share-state-coordinator.ts';
 export { ShareStates, type ShareStatesOptions, type ShareStateSummary } from './share-states.ts';
 export type { RecordRules } from './record-findings.ts';

@@ -28,6 +28,8 @@ export interface ShareFetching {
 
 /** Maximum size of the records from one partition in a response, as for other consumers (`max.partition.fetch.bytes`). */
 const PARTITION_BYTES = 1024 * 1024;
+/** A member that never waits would never get records, because their permits have to be requested first. In ms. */
+const PERMIT_WAIT_MS = 100;
 const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 const OVERLOADED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
@@ -74,7 +76,8 @@ export class ShareFetchPath {
 
   async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchAnswer> {
     const { partitions, maxWaitMs, minBytes = 1 } = request;
-    const endMs = this.#clock.monotonicMs() + maxWaitMs;
+    const minWaitMs = partitions[0]?.isRateLimited === true ? PERMIT_WAIT_MS : 0;
+    const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
     if (minBytes > 1 && maxWaitMs > 0) {
       await this.#accumulate(request, minBytes, endMs, wait);
       if (wait.isCancelled) return partitions.map(() => NOTHING);
@@ -134,7 +137,9 @@ export class ShareFetchPath {
       if (wish.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
     }
-    const answer = await Promise.all(results);
+    const answer = (await Promise.all(results)).map((result, at) =>
+      isFailure(result) ? result : partitions[at]!.send(member, result, wish.reportsStarts === true),
+    );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.giveBack(taken - sizeOf(answer));
     return answer;

@@ -31,6 +31,7 @@ import { Pauses } from '../pauses.ts';
 import type { LeadingReplica } from '../replica/leading-replica.ts';
 import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import { DeliveryGate, type PermitSource } from './delivery-gate.ts';
 import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
 import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
 import { bytesOf, deliverableBatches } from './read-batches.ts';
@@ -50,6 +51,7 @@ export interface SharePartitionLeaderOptions {
   readonly settings: () => ShareGroupSettings;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly permits: PermitSource;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
   /** Called once, when this instance cannot be used any more. */
@@ -114,6 +116,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
   readonly #pauses: Pauses;
   readonly #reader: RecordReader;
+  readonly #gate: DeliveryGate;
   readonly #timer: DeadlineTimer;
   /** Resolves when the state is loaded, or with the reason why it cannot be. */
   readonly #loaded: Promise<Failure | undefined>;
@@ -144,6 +147,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#options = options;
     this.#pauses = new Pauses(clock);
     this.#reader = new RecordReader({ ...options, settings: () => this.#groupSettings });
+    this.#gate = new DeliveryGate({
+      ...options,
+      groupId: options.id.groupId,
+      onChange: () => this.#available(),
+    });
     this.#usedAtMs = clock.monotonicMs();
     this.#timer = new DeadlineTimer(clock, () => {
       this.#records?.tick(this.#time);
@@ -153,6 +161,14 @@ export class SharePartitionLeader implements PartitionWatcher {
       onFatal(cause);
       return failure('UNKNOWN_SERVER_ERROR');
     });
+  }
+
+  get partition(): Partition {
+    return this.#options.partition;
+  }
+
+  get isRateLimited(): boolean {
+    return this.#gate.isLimited;
   }
 
   get ended(): Failure | undefined {
@@ -221,6 +237,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed;
   }
 
+  /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
+  send(member: string, delivery: Delivery, reportsStarts: boolean): Delivery {
+    if (delivery.acquired.length === 0 || this.#gate.send(delivery.acquired, reportsStarts)) return delivery;
+    this.takeBack(member, delivery.acquired);
+    return NOTHING;
+  }
+
   /**
    * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
    * REQUEST_TIMED_OUT leaves the outcome unknown.
@@ -234,6 +257,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const failed = this.#records!.acknowledge(member, acknowledgements, this.#time);
     this.#changed();
     if (failed !== undefined) return failed;
+    this.#gate.acknowledged(acknowledgements);
     const unstored = await this.#stored();
     if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
       return unstored;
@@ -311,6 +335,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** The member has not received these records. */
   takeBack(member: string, acquired: readonly AcquiredRange[]): void {
     this.#records?.takeBack(member, acquired);
+    this.#gate.takenBack(acquired);
     this.#unlocked();
   }
 
@@ -321,6 +346,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (receiver !== member) continue;
       this.#unconfirmed.delete(delivery);
       this.#records!.takeBack(member, delivery.acquired);
+      this.#gate.takenBack(delivery.acquired);
     }
     this.#records?.memberGone(member, departure);
     this.#unlocked();
@@ -331,7 +357,16 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#ended !== undefined || !this.#members.has(member) || this.#canDeliver;
   }
 
+  /** Call this when the settings of the group may have changed. */
+  settingsChanged(): void {
+    this.#gate.settingsChanged();
+  }
+
   get #canDeliver(): boolean {
+    return this.#gate.isOpen && this.#hasRecords;
+  }
+
+  get #hasRecords(): boolean {
     if (this.#records === undefined) return false;
     const { nextOffset, settings } = this.#records;
     // The group may get other records now.
@@ -347,6 +382,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Tells the next waiting member if there are records to deliver. */
   wakeNext(): void {
+    if (this.#gate.hasPermits && !this.#hasRecords) this.#gate.returnPermits();
     if (this.#ended === undefined && !this.#canDeliver) return;
     const [next] = this.#waiting;
     if (next === undefined) return;
@@ -375,6 +411,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#options.partition.unwatch(this);
     this.#pauses.close();
     this.#timer.cancel();
+    this.#gate.close();
     for (const answer of this.#unanswered.splice(0)) answer(why);
     while (this.#waiting.size > 0) this.wakeNext();
     this.#options.onEnd();
@@ -483,6 +520,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
       if (firstOffset === undefined || firstOffset >= this.#reader.endOffset) return NOTHING;
+      const wantedCount = wish.maxRecords * (1 + this.#waiting.size);
+      if (!this.#gate.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
       const outcome = await this.#reader.read(firstOffset, wish.maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       // The records were deleted while they were read.
@@ -490,12 +529,13 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (outcome.failure !== undefined) return outcome.failure;
       const batches = deliverableBatches(
         outcome,
-        wish.withMarkers && this.#groupSettings.rules === undefined,
+        wish.withMarkers && this.#groupSettings.rules === undefined && !this.#gate.isLimited,
       );
       const read = { ...wish, firstOffset, endOffset: outcome.nextOffset, batches };
       await this.#reader.inspect(records, read);
       const time = this.#time;
-      const acquired = records.acquire(member, read, time);
+      const acquired = records.acquire(member, this.#gate.limited(read), time);
+      this.#gate.acquired(acquired);
       this.#timer.setAt(records.nextDeadlineMs);
       this.#deadLetters?.start();
       if (acquired.length > 0) {

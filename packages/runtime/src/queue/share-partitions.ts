@@ -10,6 +10,7 @@ import type { LeadingReplica } from '../replica/leading-replica.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import type { PermitSource } from './delivery-gate.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
@@ -18,15 +19,17 @@ import {
   type DescribedRecord,
   type ObservedRecords,
 } from './share-partition-leader.ts';
+import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
 import { settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
-export interface SharePartitionsOptions {
+export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
   readonly replicas: Pick<ReplicaManager, 'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget'>;
   readonly states: Pick<ShareStates, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly permits: PermitSource;
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
@@ -44,6 +47,8 @@ const MAX_COUNTED_GROUPS = 1_000;
 const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
 
 export class SharePartitions implements LeadershipListener {
+  /** Add it to the retention floors before the partitions are opened. */
+  readonly retention: ShareRetention;
   readonly #options: SharePartitionsOptions;
   readonly #fetches: ShareFetchPath;
   readonly #idle: PeriodicTask;
@@ -63,6 +68,7 @@ export class SharePartitions implements LeadershipListener {
   constructor(options: SharePartitionsOptions) {
     const { clock, replicas, maxWaitingFetches, onError } = options;
     this.#options = options;
+    this.retention = new ShareRetention(options);
     this.#fetches = new ShareFetchPath(clock, replicas, maxWaitingFetches);
     this.#idle = new PeriodicTask(
       clock,
@@ -141,7 +147,9 @@ export class SharePartitions implements LeadershipListener {
   ): Promise<Failure | undefined> {
     if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
     const leader = this.find(groupId, address);
-    return isFailure(leader) ? leader : leader.redeliver(offsets);
+    if (isFailure(leader)) return leader;
+    const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
+    return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
   }
 
   /** See `SharePartitionLeader.activate`. Does not wait. */
@@ -218,6 +226,18 @@ export class SharePartitions implements LeadershipListener {
         paused === undefined ? [] : [{ ...paused, groupId }],
       ),
     );
+  }
+
+  /** What groups keep beyond the retention limits of the partitions that this broker leads. */
+  retentionHolds(): readonly (RetentionHold & { readonly partition: Partition })[] {
+    return [...this.#led.keys()].flatMap((partition) =>
+      this.retention.holdsOf(partition).map((hold) => ({ ...hold, partition })),
+    );
+  }
+
+  /** Call this when the metadata has changed. */
+  settingsChanged(): void {
+    for (const leader of this.#leaders()) leader.settingsChanged();
   }
 
   /** Ends all waits and rejects later requests. */

@@ -11,7 +11,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
-import type { SharePartitionSettings } from '@tidemark/queue';
+import type { RateLimit, SharePartitionSettings } from '@tidemark/queue';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 import { RecordExpiration } from './record-expiration.ts';
 import type { RecordRules } from './record-findings.ts';
@@ -23,6 +23,9 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
   readonly deadLetterTopic: TopicName | undefined;
   /** Undefined if the group gets all records as they are in the log. */
   readonly rules: RecordRules | undefined;
+  /** `share.paused` */
+  readonly isPaused?: boolean;
+  readonly rateLimit?: RateLimit | undefined;
 }
 
 /** With up to 60 bytes per batch, the state fits into a record of 1 MB, also if the locked records divide its batches further. */
@@ -42,6 +45,7 @@ const NO_RULES: RecordRules = {
 export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
   const retries = shareRetryPolicy(config);
+  const max = config.get('share.rate.limit.max');
   return {
     lockMs: config.get('share.record.lock.duration.ms'),
     canRenew: config.get('share.renew.acknowledge.enable'),
@@ -53,6 +57,8 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
     rules: recordRules(config),
+    isPaused: config.get('share.paused'),
+    rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },
   };
 }
 

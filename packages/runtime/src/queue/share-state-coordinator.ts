@@ -5,33 +5,57 @@ import type { MetadataImage } from '@tidemark/controller';
 import {
   shareStateKey,
   ShareStateShard,
+  type RateLimit,
   type ReadShareStateResponse,
   type SharePartitionId,
   type ShareSnapshot,
   type ShareStateRequest,
   type ShareStateTypes,
+  type StoredStarts,
 } from '@tidemark/queue';
 import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
 import type { LeadershipListener } from '../partition.ts';
+import { RateLimiter } from './rate-limiter.ts';
 
 export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
   readonly image: () => MetadataImage;
+  /** The current rate limit of a group. */
+  readonly rateLimit: (groupId: string) => RateLimit | undefined;
 }
 
 const MAX_RECORDS_PER_WRITE = 1_000;
 
 class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
   readonly #shard: ShareStateShard;
+  readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
+  /** By group. A group without one has no recent starts. */
+  readonly #limiters = new Map<string, RateLimiter>();
+  #grantCount = 0;
 
-  constructor(options: CoordinatedPartitionOptions) {
+  constructor(options: CoordinatedPartitionOptions, rateLimit: ShareStateCoordinatorOptions['rateLimit']) {
     const shard = new ShareStateShard();
     super(options, shard);
     this.#shard = shard;
+    this.#rateLimit = rateLimit;
+  }
+
+  override end(): void {
+    super.end();
+    for (const limiter of [...this.#limiters.values()]) limiter.close();
+  }
+
+  /** Undefined if the group has no rate limit. */
+  limiter(groupId: string): RateLimiter | Failure | undefined {
+    return this.refusal() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
+  }
+
+  settingsChanged(): void {
+    for (const limiter of [...this.#limiters.values()]) limiter.update();
   }
 
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
@@ -44,6 +68,35 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
 
   async deleteMissing(exists: (topicId: TopicId) => boolean): Promise<void> {
     await this.writeAll((_time, max) => this.#shard.deleteMissing(exists, max), MAX_RECORDS_PER_WRITE);
+  }
+
+  protected override onActive(): void {
+    for (const [groupId, stored] of [...this.#shard.starts()]) {
+      const limiter = this.#openLimiter(groupId, stored);
+      if (limiter === undefined) void this.#storeStarts(groupId, undefined);
+      else limiter.update();
+    }
+  }
+
+  #openLimiter(groupId: string, stored: StoredStarts | undefined): RateLimiter | undefined {
+    const { clock, leading } = this.options;
+    const limit = this.#rateLimit(groupId);
+    if (limit === undefined) return undefined;
+    const options = {
+      clock,
+      limit: () => this.#rateLimit(groupId),
+      newGrantId: () => `${leading.leaderEpoch}-${++this.#grantCount}`,
+      store: (starts: StoredStarts | undefined) => this.#storeStarts(groupId, starts),
+      onEnd: () => void this.#limiters.delete(groupId),
+    };
+    const limiter = new RateLimiter(options, limit, stored);
+    this.#limiters.set(groupId, limiter);
+    return limiter;
+  }
+
+  async #storeStarts(groupId: string, value: StoredStarts | undefined): Promise<Failure | undefined> {
+    const response = await this.ask({ type: 'writeStarts', groupId, value }).answer;
+    return response.ok ? undefined : response;
   }
 }
 
@@ -58,7 +111,7 @@ export class ShareStateCoordinator {
       ...options,
       topic: SHARE_STATE_TOPIC,
       keyName: 'share partition',
-      open: (partition) => new CoordinatedShareStates(partition),
+      open: (partition) => new CoordinatedShareStates(partition, options.rateLimit),
     });
   }
 
@@ -84,6 +137,17 @@ export class ShareStateCoordinator {
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
     const found = this.#coordinator.find(shareStateKey(id));
     return isFailure(found) ? found : found.describe(id);
+  }
+
+  /** The rate limiter of a group, if this broker coordinates it. Undefined if the group has no limit. */
+  limiter(groupId: string): RateLimiter | Failure | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.limiter(groupId);
+  }
+
+  /** Call this when the metadata has changed. */
+  settingsChanged(): void {
+    for (const served of this.#coordinator.partitions) served.settingsChanged();
   }
 
   /** The committed states of all partitions that this broker serves. */

@@ -153,6 +153,16 @@ export class QueueHistory implements RequestObserver {
     return undefined;
   }
 
+  /** A record below the offset that no member has tried to finish, and that has attempts left. */
+  unfinishedBefore(partition: number, endOffset: number): string | undefined {
+    for (let offset = 0; offset < endOffset; offset++) {
+      if (!this.positions.has(`${partition}:${offset}`)) continue;
+      const { name, acceptances, isRejected, attempts } = this.#job(partition, offset);
+      if (acceptances === 0 && !isRejected && attempts < this.#options.deliveryLimit) return name;
+    }
+    return undefined;
+  }
+
   #job(partition: number, offset: number): Job {
     const name = `${partitionName(this.#options.topic, partition)}@${offset}`;
     let job = this.#jobs.get(name);

@@ -3,7 +3,11 @@
 import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
-import { STUCK_JOB_GROUP } from '../cluster/nodes/simulated-settings.ts';
+import {
+  JOB_GROUP as GROUP,
+  JOB_TOPIC as JOBS,
+  STUCK_JOB_GROUP,
+} from '../cluster/nodes/simulated-settings.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
@@ -35,17 +39,18 @@ export interface QueueLoadOptions {
   readonly hasStuckJob?: boolean;
   /** Most jobs take less than 3 ms, and workers prefetch them like those of a `Queue`. */
   readonly hasShortJobs?: boolean;
+  /** Whether retention removes jobs as soon as the group has finished them. Default: false. */
+  readonly hasRetention?: boolean;
 }
 
 type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
 /** Retries until the settings are changed. */
 type Alter = (resource: ConfigChange['resource'], changes: ConfigChange['changes']) => Promise<void>;
 
-const GROUP = 'workers';
-const JOBS = `${JOB_TOPIC_PREFIX}all`;
 const DEAD = `${JOB_TOPIC_PREFIX}dead`;
 const AUDITOR = 'queue-auditor';
 const AFTER_ERROR_MS = 50;
+const RETENTION_CHECK_MS = 250;
 const LOCK_MS = 1_000;
 const MAX_DEAD_BYTES = 600;
 const PADDING = `/${'x'.repeat(MAX_DEAD_BYTES)}`;
@@ -97,6 +102,7 @@ export class QueueLoad {
 
   start(): void {
     void this.#begin();
+    if (this.#options.hasRetention === true) this.#checkRetention();
   }
 
   calm(): void {
@@ -212,6 +218,18 @@ export class QueueLoad {
       }
       this.#change();
     });
+  }
+
+  /** Also checks followers, because each can become the leader. */
+  #checkRetention(): void {
+    for (const { id, node } of this.#world.hosts) {
+      for (const { partition, logStartOffset } of node?.replicas?.describeReplicas(new Set([JOBS])) ?? []) {
+        const job = this.#history.unfinishedBefore(partition, logStartOffset);
+        if (job !== undefined)
+          this.#world.violations.report('unfinished-job-deleted', `broker ${id} has deleted ${job}`);
+      }
+    }
+    this.#world.clock.after(RETENTION_CHECK_MS, () => this.#checkRetention());
   }
 
   /** Records that the group has not finished, according to the leaders of their partitions. */

@@ -94,6 +94,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'records.dropDeadLetters(lastOffset, lastOffset);',
     expected: ['liveness'],
   },
+  {
+    name: 'a follower applies retention to jobs that its leader keeps',
+    file: 'runtime/dist/queue/share-retention.js',
+    find: "removal === 'retention' ? logStartOffset : from",
+    replace: 'Infinity',
+    expected: ['unfinished-job-deleted'],
+  },
+  {
+    name: 'retention does not wait for a share group whose state is unknown',
+    file: 'runtime/dist/queue/share-retention.js',
+    find: '(groupId) => startOffsets.get(groupId) ?? 0',
+    replace: '(groupId) => startOffsets.get(groupId) ?? Infinity',
+    expected: ['unfinished-job-deleted'],
+  },
 ];
 
 export const queueMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'queue' }));

@@ -2,12 +2,20 @@
 import { Admin, Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
 import { ClientNetwork } from '../../src/clients/client-network.ts';
 import { ClientProcess } from '../../src/clients/client-process.ts';
-import { productionNodes } from '../../src/cluster/nodes/production-node.ts';
+import { nodesOf } from '../../src/cluster/nodes/production-node.ts';
+import { variantOf } from '../../src/cluster/nodes/production-variant.ts';
 import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
 import { SimWorld } from '../../src/cluster/nodes/sim-world.ts';
 import { drawnBy } from '../../src/cluster/run-seed.ts';
 
 const SEED = 1;
+
+export interface SceneOptions {
+  /** Brokers run retention twice per second. They ignore `retention.ms`. */
+  readonly hasUpkeep?: boolean;
+  /** The cluster stays at `metadata.version` 1. */
+  readonly isLevel1?: boolean;
+}
 
 export class ClientScene {
   readonly #world: SimWorld;
@@ -16,17 +24,18 @@ export class ClientScene {
   readonly main: ClientProcess;
   readonly admin: Admin;
 
-  private constructor() {
+  private constructor({ hasUpkeep = false, isLevel1 = false }: SceneOptions) {
     const { commands, records, groups } = drawnBy(SEED).loads;
-    const factory = productionNodes(SEED, { commands, records, groups });
+    const variant = variantOf(SEED, { commands, records, groups });
+    const factory = nodesOf({ ...variant, hasUpkeep, initialLevel: isLevel1 ? 1 : variant.initialLevel });
     this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
     this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
     this.main = this.process('main');
     this.admin = new Admin(this.main.options);
   }
 
-  static async run(story: (scene: ClientScene) => Promise<void>): Promise<void> {
-    const scene = new ClientScene();
+  static async run(story: (scene: ClientScene) => Promise<void>, options: SceneOptions = {}): Promise<void> {
+    const scene = new ClientScene(options);
     const { clock, hosts, violations } = scene.#world;
     for (const host of hosts) host.start();
     await clock.advance(2_000);

@@ -218,11 +218,11 @@ describe('a queue', () => {
     'rejects options that would have no effect',
     story(async (_scene, tidemark) => {
       const queue = tidemark.queue('jobs');
-      expect(() => tidemark.queue('jobs', { rateLimit: 5 } as never)).to.throw(
-        'unknown property "rateLimit"',
-      );
+      expect(() => tidemark.queue('jobs', { limiter: 5 } as never)).to.throw('use rateLimit');
+      expect(() => tidemark.queue('jobs', { rateLimit: 5 } as never)).to.throw("{ max: 100, per: '1s' }");
+      expect(() => tidemark.queue('jobs', { rateLimit: { max: 1, per: 0 } })).to.throw('from 1ms to 7d');
       expect(() => tidemark.queue('jobs', { backoff: '10 seconds' })).to.throw("such as '10s'");
-      expect(() => tidemark.queue('jobs', { attempts: 1 })).to.throw('from 2 to 100');
+      expect(() => tidemark.queue('jobs', { attempts: 0 })).to.throw('from 1 to 100');
       expect(() => tidemark.queue('a:b')).to.throw('the name of the queue');
       expect(() => queue.process(() => 1, { concurency: 2 } as never)).to.throw('did you mean concurrency?');
       expect(await failureOf(queue.add(1, { id: 'a' } as never))).to.contain('jobs have no IDs');

@@ -1,6 +1,13 @@
 // AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does not name keep their values.
 
-import { failure, type Failure, isFailure } from '@tidemark/core';
+import {
+  failure,
+  type Failure,
+  isFailure,
+  PAUSED_CONFIG,
+  RATE_LIMIT_MAX_CONFIG,
+  RATE_LIMIT_WINDOW_CONFIG,
+} from '@tidemark/core';
 import type { ConfigResource } from '@tidemark/controller';
 import {
   failureDetail,
@@ -9,6 +16,7 @@ import {
   type AlterConfigsResponse,
   type ConfigResourceOutput,
 } from '@tidemark/messages';
+import { awaitBrokers } from '@tidemark/runtime';
 import type { NodeContext } from '../../node.ts';
 import { decided, inPlace } from '../decided.ts';
 import { onConfigs } from '../../access/access-rule.ts';
@@ -21,6 +29,14 @@ const OPERATIONS = {
   CONFIG_OPERATION_APPEND: 'append',
   CONFIG_OPERATION_SUBTRACT: 'subtract',
 } as const;
+
+/** Whether the changes hold deliveries back. They are in force on all brokers when the request returns. */
+const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =>
+  changes.some(({ name, value }) =>
+    name === PAUSED_CONFIG
+      ? value?.trim().toLowerCase() === 'true'
+      : value !== undefined && (name === RATE_LIMIT_MAX_CONFIG || name === RATE_LIMIT_WINDOW_CONFIG),
+  );
 
 function checked(resource: ConfigResourceOutput | null): ConfigResource | Failure {
   switch (resource?.type) {
@@ -53,7 +69,7 @@ export const alterConfigs = defineRequest({
         return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
       }
       const refused =
-        known.type === 'group' ? checkDeadLetterTopic(context, call.caller, changes) : undefined;
+        known.type === 'group' ? checkDeadLetterTopic(context, call.caller, known.name, changes) : undefined;
       if (refused !== undefined) return refused;
       return {
         resource: known,
@@ -89,9 +105,13 @@ export const alterConfigs = defineRequest({
     } as const;
     const response = await decided(context, call, command, 0);
     const results = inPlace(wanted, isFailure(response) ? response : { results: response.resources });
+    const awaited = request.resources.map(
+      (each, at) => !request.validateOnly && !isFailure(results[at]) && restrictsDeliveries(each),
+    );
+    const unconfirmed = awaited.includes(true) ? await awaitBrokers(context, call) : undefined;
     return {
       results: request.resources.map(({ resource }, at) => {
-        const result = results[at]!;
+        const result = (awaited[at]! ? unconfirmed : undefined) ?? results[at]!;
         return isFailure(result) ? { resource, error: failureDetail(result) } : { resource };
       }),
     };

@@ -1,4 +1,5 @@
-// Brokers write the dead letters of a share group for its workers. To choose the topic, a client must therefore be allowed to write to it.
+// Brokers write the dead letters of a share group for its workers. To choose the topic, a client must therefore be allowed to write to it, and to read
+// the topics that the group is known to consume.
 
 import {
   DEAD_LETTER_TOPIC_CONFIG as SETTING,
@@ -10,11 +11,13 @@ import {
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node.ts';
+import { retainingTopics } from '../groups/retention-groups.ts';
 
 /** Checks the changes of a group's configs. */
 export function checkDeadLetterTopic(
   context: NodeContext,
   caller: Caller,
+  groupId: string,
   changes: readonly { readonly name: string; readonly value?: string | undefined }[],
 ): Failure | undefined {
   const topic = changes.find(({ name }) => name === SETTING)?.value ?? '';
@@ -27,6 +30,14 @@ export function checkDeadLetterTopic(
   const { image } = context.metadata;
   if (image.topicByName(topic) === undefined) {
     return failure('INVALID_CONFIG', `${SETTING}: topic ${topic} does not exist. Create it first.`);
+  }
+  // The caller would become the owner, and all dead letters of the group would be paused.
+  for (const source of [image.topicByName(groupId), ...retainingTopics(image, groupId)]) {
+    if (source === undefined || source.name === topic) continue;
+    const unreadable = topicPermission(context, caller, 'read')({ topic: source.name, topicId: '' });
+    if (unreadable === undefined) continue;
+    const why = `the client that sets ${SETTING} must be allowed to read the records of the group`;
+    return failure(unreadable.error, `${unreadable.message}: ${why}`);
   }
   const policy = topicConfigOf(context.config, image.topicConfigs(topic)).get('cleanup.policy');
   if (!policy.includes('compact')) return undefined;

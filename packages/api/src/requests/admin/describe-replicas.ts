@@ -6,9 +6,9 @@ import {
   type DescribeReplicasRequestOutput,
   type DescribeReplicasResponse,
 } from '@tidemark/messages';
-import type { FollowingState, ReplicaDescription } from '@tidemark/messages';
+import type { FollowingState, ReplicaDescription, RetentionGroup } from '@tidemark/messages';
 import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/runtime';
-import type { NodeContext } from '../../node.ts';
+import { isBrokerContext, type NodeContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
 
 const FOLLOWING_STATES = {
@@ -45,6 +45,7 @@ export const describeReplicas = defineRequest({
       leaderEpoch: each.leaderEpoch,
       leaderEpochs: each.leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset })),
       damage: each.damage ?? '',
+      retentionGroups: retentionOf(context, each),
       ...standingOf(each),
     }));
     for (const unopened of context.replicas?.unopenedReplicas(wanted) ?? []) {
@@ -60,6 +61,21 @@ export const describeReplicas = defineRequest({
     return { replicas };
   },
 });
+
+function retentionOf(context: NodeContext, { topic, partition: index }: HostedReplica): RetentionGroup[] {
+  const partition = context.replicas?.partition(topic, index);
+  if (partition === undefined || !isBrokerContext(context)) return [];
+  const holds = context.sharePartitions.retention.holdsOf(partition);
+  return partition.settings.retentionGroups.map((groupId) => {
+    const hold = holds.find((each) => each.groupId === groupId);
+    return {
+      groupId,
+      heldBytes: hold?.bytes ?? 0,
+      offset: hold?.offset ?? -1,
+      reason: hold?.error?.message ?? '',
+    };
+  });
+}
 
 function standingOf({ standing }: HostedReplica): Pick<ReplicaDescription, 'leader' | 'follower'> {
   switch (standing.role) {

@@ -1,4 +1,4 @@
-// GroupService.DeleteGroups: deletes groups without members, including their offsets.
+// GroupService.DeleteGroups: deletes groups without members, including their offsets. Retention stops waiting for them.
 
 import {
   failureDetail,
@@ -8,11 +8,20 @@ import {
 } from '@tidemark/messages';
 import type { BrokerContext } from '../../node.ts';
 import { asked, checkGroups, errorOf, groupIdOf } from './group-requests.ts';
+import { releaseRetention, retainingTopics } from './retention-groups.ts';
 import { onGroups } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
 
 /** Deletions of one request that wait for the coordinator at the same time. Its queue is limited, and members need it, too. */
 const MAX_IN_FLIGHT = 1_000;
+
+const OK = { ok: true } as const;
+
+/** Such a group has taken the name of a share group by mistake, and is deleted so that the share group can start. */
+function isConsumerGroup({ groups }: BrokerContext, groupId: string): boolean {
+  const described = groups.describe(groupIdOf(groupId));
+  return described.ok && described.group.type !== 'share';
+}
 
 export const deleteGroups = defineRequest({
   name: 'DeleteGroups',
@@ -27,11 +36,17 @@ export const deleteGroups = defineRequest({
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(refused) })) };
     }
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
+      const isRetained =
+        retainingTopics(context.metadata.image, groupId).length > 0 && !isConsumerGroup(context, groupId);
       const outcome = await asked<'deleteGroup'>(context, call, {
         type: 'deleteGroup',
         groupId: groupIdOf(groupId),
       });
-      return { groupId, error: errorOf(outcome) };
+      // Retention also waits for a group that has never started.
+      const isGone = outcome.ok || outcome.error === 'GROUP_ID_NOT_FOUND';
+      const released =
+        isRetained && isGone ? ((await releaseRetention(context, call, groupId)) ?? OK) : outcome;
+      return { groupId, error: errorOf(released) };
     };
     const results: DeleteGroupResult[] = [];
     for (let at = 0; at < groupIds.length; at += MAX_IN_FLIGHT) {

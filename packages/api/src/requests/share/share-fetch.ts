@@ -45,6 +45,7 @@ export const shareFetch = defineRequest({
       await quota.ready('consumer_byte_rate', () => call.isOver);
     }
     let sizeBytes = 0;
+    let rateLimited = false;
     const results = await answerPartitions(
       request.partitions,
       (wire, address): SharePartitionLeader | Failure =>
@@ -61,6 +62,7 @@ export const shareFetch = defineRequest({
         call.onEnd(() => fetching.cancel());
         const deliveries = await fetching.answer;
         sizeBytes = sizeOfDeliveries(deliveries);
+        rateLimited = partitions[0]?.isRateLimited ?? false;
         giveBackWhenSent(context, call, sizeBytes);
         if (call.isOver) takeBack(memberId, partitions, deliveries);
         for (const each of deliveries) {
@@ -72,7 +74,8 @@ export const shareFetch = defineRequest({
     );
     const lockDurationMs = context.sharePartitions.lockMs(groupId);
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
-    return { results, throttleMs: quota.use('consumer_byte_rate', sizeBytes), lockDurationMs, waitedMs };
+    const throttleMs = quota.use('consumer_byte_rate', sizeBytes);
+    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited };
   },
 });
 

@@ -1,6 +1,11 @@
-// Implements `tidemark queue list` and `tidemark queue describe`.
+// Implements `tidemark queue list`, `describe`, `pause` and `resume`.
 import { jobStates, type Admin, type JobCounts, type JobState, type JobWorker } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
+import {
+  PAUSED_CONFIG,
+  RATE_LIMIT_MAX_CONFIG,
+  RATE_LIMIT_WINDOW_CONFIG,
+  TidemarkError,
+} from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { formatMs } from '../../output/quantity.ts';
@@ -59,13 +64,23 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
   const queue = await withAdmin(context.cluster, async (admin) => {
     await admin.describeTopic(name!);
     const [deadLetterTopic = null] = await admin.deadLetters.topics([name!]);
-    return { ...(await rowOf(admin, name!)), deadLetterTopic, workers: await workersOf(admin, name!) };
+    return {
+      ...(await rowOf(admin, name!)),
+      ...(await controlsOf(admin, name!)),
+      deadLetterTopic,
+      workers: await workersOf(admin, name!),
+    };
   });
   const sections = (wide: boolean): readonly string[] => [
     renderFields([
       ['queue', queue.name],
       ...jobStates.map((state) => [state, countText(queue, state)] as const),
       ['oldest waiting', ageText(queue)],
+      ['paused', queue.isPaused ? 'yes' : 'no'],
+      [
+        'rate limit',
+        queue.rateLimit === null ? '-' : `${queue.rateLimit.max} per ${formatMs(queue.rateLimit.perMs)}`,
+      ],
       ['dead-letter topic', queue.deadLetterTopic ?? '-'],
       ['workers', queue.workers.length],
     ]),
@@ -73,6 +88,43 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
   ];
   await write(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
   return undefined;
+}
+
+export const pauseQueue = (context: CommandContext, [name]: readonly string[]): Promise<undefined> =>
+  setPaused(context, name!, true);
+export const resumeQueue = (context: CommandContext, [name]: readonly string[]): Promise<undefined> =>
+  setPaused(context, name!, false);
+
+async function setPaused(context: CommandContext, name: string, isPaused: boolean): Promise<undefined> {
+  await withAdmin(context.cluster, async (admin) => {
+    // The settings of a group can be changed before it exists, so a misspelled name would succeed.
+    await admin.describeTopic(name);
+    const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
+    const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
+    if (altered?.error !== undefined) throw altered.error;
+  });
+  const text = `queue ${name} is ${isPaused ? 'paused' : 'resumed'}\n`;
+  await write(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', { name, isPaused }, () => [text]),
+  );
+  return undefined;
+}
+
+async function controlsOf(
+  admin: Admin,
+  name: string,
+): Promise<{
+  readonly isPaused: boolean;
+  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
+}> {
+  const [described] = await admin.describeConfigs([{ type: 'group', name }]);
+  if (described!.error !== undefined) throw described!.error;
+  const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
+  const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));
+  const perMs = Number(values.get(RATE_LIMIT_WINDOW_CONFIG));
+  const isLimited = max > 0 && Number.isSafeInteger(max);
+  return { isPaused: values.get(PAUSED_CONFIG) === 'true', rateLimit: isLimited ? { max, perMs } : null };
 }
 
 async function rowOf(admin: Admin, name: string): Promise<QueueRow> {

@@ -4,6 +4,7 @@ import type {
   ConfigItem,
   PartitionDescription,
   ReplicaInfo,
+  RetentionGroupInfo,
   TopicDescription,
   UnreachableBroker,
 } from '@tidemark/client';
@@ -12,6 +13,7 @@ import { withAdmin } from '../../cluster-access.ts';
 import { parseAssignments, terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { formatBytes, tenths } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
+import { hanging } from '../../output/wrap.ts';
 import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
 import { confirm } from '../confirmation.ts';
@@ -267,6 +269,17 @@ const partitionColumns: readonly Column<PartitionRow>[] = [
   { header: 'segments', cell: (row) => known(row.segments), align: 'right', wide: true },
 ];
 
+function holdText({
+  partition,
+  groupId,
+  heldBytes,
+  offset,
+  reason,
+}: RetentionGroupInfo & { readonly partition: number }): string {
+  const why = reason === '' ? `has not finished offset ${offset}` : `keeps all records: ${reason}`;
+  return `partition ${partition} has ${formatBytes(heldBytes)} above its limits, because share group ${groupId} ${why}`;
+}
+
 async function topicConfigs(admin: Admin, topic: string): Promise<readonly ConfigItem[]> {
   const [result] = await admin.describeConfigs([{ type: 'topic', name: topic }]);
   if (result?.error !== undefined) throw result.error;
@@ -278,7 +291,7 @@ export async function describeTopic(
   [name]: readonly string[],
   options: { readonly configs?: boolean },
 ): Promise<undefined> {
-  const { topic, rows, unreachable, configs } = await withAdmin(context.cluster, async (admin) => {
+  const { topic, rows, holds, unreachable, configs } = await withAdmin(context.cluster, async (admin) => {
     const found = await admin.describeTopic(name!);
     const { replicas, unreachable } = await admin.describeReplicas([name!]);
     const leaders = new Map(
@@ -287,6 +300,9 @@ export async function describeTopic(
     return {
       topic: found,
       rows: found.partitions.map((partition) => partitionRow(partition, leaders.get(partition.partition))),
+      holds: [...leaders.values()].flatMap(({ partition, retentionGroups }) =>
+        retentionGroups.filter(({ heldBytes }) => heldBytes > 0).map((hold) => ({ partition, ...hold })),
+      ),
       unreachable,
       configs: await topicConfigs(admin, name!),
     };
@@ -296,6 +312,7 @@ export async function describeTopic(
   const document = {
     ...topicRow(topic),
     partitions: rows,
+    ...(holds.length > 0 && { retentionHolds: holds }),
     configs: shownConfigs.map(({ name: config, value, source, type }) => ({
       name: config,
       value,
@@ -311,7 +328,7 @@ export async function describeTopic(
         ['topic-id', topic.topicId],
         ['partitions', rows.length],
         ['replicas', document.replicationFactor],
-      ]),
+      ]) + holds.map((hold) => hanging('RETENTION   ', holdText(hold))).join(''),
       renderTable(rows, partitionColumns, { wide }),
       shownConfigs.length === 0 ? '' : renderTable(shownConfigs, configColumns, { wide }),
     ]),

@@ -76,6 +76,8 @@ export const checkerNames = [
   'attempt-not-started',
   /** A resend was accepted although the stored state of the share partition was at its limit. */
   'share-state-too-large',
+  /** Retention has removed a record from a replica although a group in `share.retention.groups` had not finished it. */
+  'unfinished-job-deleted',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */

@@ -142,8 +142,14 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     keys: [0, 0, 3][prng.below(3)]!,
     largeOneIn: prng.chance(2) ? 3 : undefined,
   };
-  // A third and a quarter of the runs.
-  return { ...options, hasStuckJob: options.pauseMs % 3 === 0, hasShortJobs: options.pauseMs % 4 === 0 };
+  // In a third, another third and a quarter of the runs.
+  const { pauseMs } = options;
+  return {
+    ...options,
+    hasStuckJob: pauseMs % 3 === 0,
+    hasRetention: pauseMs % 3 === 1,
+    hasShortJobs: pauseMs % 4 === 0,
+  };
 }
 
 function drawLater(prng: SimPrng): ScheduleLoadOptions {

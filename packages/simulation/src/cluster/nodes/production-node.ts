@@ -40,7 +40,10 @@ import { simulatedSettings } from './simulated-settings.ts';
 
 /** The node factory for the simulated cluster of `seed` with its workloads. */
 export function productionNodes(seed: number, loads: Loads = drawnBy(seed).loads): NodeFactory {
-  const variant = variantOf(seed, loads);
+  return nodesOf(variantOf(seed, loads));
+}
+
+export function nodesOf(variant: Variant): NodeFactory {
   return (env) => open(env, variant);
 }
 

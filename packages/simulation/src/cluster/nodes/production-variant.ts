@@ -36,6 +36,8 @@ export interface Variant {
   readonly maxOpenFiles: number | undefined;
   /** Whether brokers run compaction and retention, at intervals suitable for a short run. */
   readonly hasUpkeep: boolean;
+  /** Whether retention removes the jobs of `QueueLoad` as soon as they are finished. */
+  readonly hasJobRetention: boolean;
   /** Whether brokers advertise a Kafka listener. */
   readonly hasKafkaListener: boolean;
   /** Whether everything expires as quickly as `OutageLoad` needs it. */
@@ -96,7 +98,9 @@ export function variantOf(seed: number, loads: Loads): Variant {
     hasUpkeep:
       loads.upkeep !== undefined ||
       loads.outages !== undefined ||
-      loads.clients?.later?.hasRetention === true,
+      loads.clients?.later?.hasRetention === true ||
+      loads.clients?.queue?.hasRetention === true,
+    hasJobRetention: loads.clients?.queue?.hasRetention === true,
     later: loads.clients?.later,
     hasOutages: loads.outages !== undefined,
     hasKafkaListener: loads.kafka !== undefined,

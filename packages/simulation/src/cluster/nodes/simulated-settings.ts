@@ -12,7 +12,7 @@ import {
 } from '@tidemark/core';
 import { type LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings, topicSettings, type TopicSettings } from '@tidemark/runtime';
-import { LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { JOB_TOPIC_PREFIX, LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import { type Variant } from './production-variant.ts';
@@ -23,6 +23,8 @@ const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
+export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
+export const JOB_GROUP = 'workers';
 export const STUCK_JOB_GROUP = 'stuck-job';
 /** Small enough for the few jobs of a run. */
 export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 2_000 } as const;
@@ -171,6 +173,10 @@ function topicSettingsOf(
   const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
   if (variant.later?.hasRetention === true && topic.startsWith(LATER_TOPIC_PREFIX)) {
     return simulated(variant, settings, { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 });
+  }
+  if (variant.hasJobRetention && topic === JOB_TOPIC) {
+    const log = { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 };
+    return simulated(variant, { ...settings, retentionGroups: [JOB_GROUP] }, log);
   }
   return simulated(variant, settings, {
     segmentBytes,

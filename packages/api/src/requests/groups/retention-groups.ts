@@ -1,0 +1,54 @@
+// The topics that keep the unfinished records of a share group (`share.retention.groups`).
+
+import { failure, isFailure, RETENTION_GROUPS_CONFIG, retentionGroupsOf, type Failure } from '@tidemark/core';
+import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import type { NodeContext } from '../../node.ts';
+import type { Call } from '../../request.ts';
+import { decided } from '../decided.ts';
+
+const groupsOf = ({ configs }: TopicImage): readonly string[] =>
+  retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
+
+/** By group. One request can name many groups. */
+const indexes = new WeakMap<MetadataImage, ReadonlyMap<string, readonly TopicImage[]>>();
+
+export function retainingTopics(image: MetadataImage, groupId: string): readonly TopicImage[] {
+  let index = indexes.get(image);
+  if (index === undefined) {
+    const topics = new Map<string, TopicImage[]>();
+    for (const topic of image.topics()) {
+      for (const group of new Set(groupsOf(topic))) {
+        if (topics.get(group)?.push(topic) === undefined) topics.set(group, [topic]);
+      }
+    }
+    indexes.set(image, (index = topics));
+  }
+  return index.get(groupId) ?? [];
+}
+
+/** Removes a deleted group from all topics, which would otherwise keep their records until it starts again. */
+export async function releaseRetention(
+  context: NodeContext,
+  call: Call,
+  groupId: string,
+): Promise<Failure | undefined> {
+  const name = RETENTION_GROUPS_CONFIG;
+  const edits = retainingTopics(context.metadata.image, groupId).map((topic) => ({
+    resource: { type: 'topic', name: topic.name } as const,
+    // An empty list would mean that an operator has switched the setting off.
+    isLast: groupsOf(topic).every((group) => group === groupId),
+  }));
+  const command = {
+    type: 'alterConfigs',
+    resources: edits.map(({ resource, isLast }) => ({ resource, changes: isLast ? [{ name }] : [] })),
+    listChanges: edits.flatMap(({ resource, isLast }) =>
+      isLast ? [] : [{ resource, name, operation: 'subtract', value: groupId } as const],
+    ),
+    validateOnly: false,
+  } as const;
+  const response = await decided(context, call, command, 0);
+  const failed = isFailure(response) ? response : response.resources.find(isFailure);
+  if (!isFailure(failed)) return undefined;
+  const message = `the group is deleted, but may still be in ${name} of its topics (${failed.message}): delete it again`;
+  return failure('COORDINATOR_NOT_AVAILABLE', message);
+}
