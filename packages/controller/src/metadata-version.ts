@@ -28,6 +28,8 @@ export const formatLevels = {
   jobStates: 2,
   /** Recurring records with five cron fields. A coordinator at level 1 would remove them after their first delivery. */
   unixCron: 2,
+  /** The pages of large states in `__share_group_state`, and in the response to a new leader. */
+  shareStatePages: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
   replicaRepair: 2,
   /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */

@@ -11,9 +11,19 @@ export interface DeadLetter extends OffsetRange {
   readonly reason: string | undefined;
 }
 
+/** The memory of a dead letter without its reason. */
+const LETTER_BYTES = 80;
+
 export class DeadLetters {
   #letters: DeadLetter[] = [];
   #droppedCount = 0;
+  #sizeBytes = 0;
+  #lastReason: string | undefined;
+
+  /** About the memory of the dead letters that are not stored yet, including those that were taken. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
 
   get droppedCount(): number {
     return this.#droppedCount;
@@ -21,8 +31,25 @@ export class DeadLetters {
 
   /** Returns the number of the cause, which the state of the records keeps. */
   add({ first, last, count }: Run, cause: DeathCause, reason: string | undefined): number {
-    this.#letters.push({ firstOffset: first, lastOffset: last, cause, deliveryCount: count, reason });
+    // Neighbors with the same reason share its memory.
+    if (reason !== this.#lastReason) {
+      this.#lastReason = reason;
+      this.#sizeBytes += reason?.length ?? 0;
+    }
+    this.#sizeBytes += LETTER_BYTES;
+    this.#letters.push({
+      firstOffset: first,
+      lastOffset: last,
+      cause,
+      deliveryCount: count,
+      reason: this.#lastReason,
+    });
     return deathCauses.indexOf(cause);
+  }
+
+  /** The records of a run are finished. `leftCount` others still wait for their dead letters. */
+  finished({ first, last }: Run, leftCount: number): void {
+    this.#sizeBytes *= leftCount / (leftCount + last + 1 - first);
   }
 
   /** The group keeps no dead letters. */

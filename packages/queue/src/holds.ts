@@ -18,6 +18,8 @@ export interface Hold {
 
 /** Records whose delays end within this time are delivered together, in ms. */
 const RETRY_STEP_MS = 10;
+/** The memory of a hold, with its entries in the maps and the queue. */
+const HOLD_BYTES = 400;
 const MAX_ID = 2 ** 32 - 1;
 
 export class Holds {
@@ -30,6 +32,11 @@ export class Holds {
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextDeadlineMs;
+  }
+
+  /** Without the ranges, which `maxStoredBatches` limits. */
+  get sizeBytes(): number {
+    return this.#byId.size * HOLD_BYTES;
   }
 
   /** A new lock of a member. Records must be added to it at once. */

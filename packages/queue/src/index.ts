@@ -15,9 +15,11 @@ export {
   type SharePartitionSettings,
   type SharePartitionStatus,
 } from './share-partition.ts';
+export { allBatches, type PagedState } from './state/paged-state.ts';
 export {
   deathCauses,
   mergeBatches,
+  partsOf,
   type DeathCause,
   type ShareState,
   type ShareStateChange,
@@ -34,9 +36,11 @@ export {
 } from './state/share-state-record.ts';
 export type * from './state/share-state-request.ts';
 export {
+  PAGE_BATCHES,
   shareStateKey,
   ShareStateShard,
   type ShareStateOutput,
   type ShareStateTypes,
 } from './state/share-state-shard.ts';
+export { decodePage, type StatePage } from './state/state-page.ts';
 export type { StoredStarts } from './state/stored-starts.ts';

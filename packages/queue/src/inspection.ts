@@ -46,9 +46,8 @@ export class Inspection {
   }
 
   get sizeBytes(): number {
-    return [this.#order, this.#expirations, this.#levels].reduce(
-      (sum, each) => sum + (each?.sizeBytes ?? 0),
-      0,
+    return (
+      (this.#order?.sizeBytes ?? 0) + (this.#expirations?.sizeBytes ?? 0) + (this.#levels?.sizeBytes ?? 0)
     );
   }
 

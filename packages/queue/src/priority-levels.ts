@@ -17,6 +17,8 @@ interface Block {
   timestampMs: number;
   /** The number of its batches in the stored state, when they were last counted. */
   batches: number;
+  /** Whether its records differ in their levels. Otherwise, joining runs would not make them fewer. */
+  isMixed: boolean;
 }
 
 /** The objects of a block, here and in `RecordStates`. */
@@ -83,6 +85,7 @@ export class PriorityLevels {
       }
     }
     for (const run of this.#runs(first, last)) if (run.state === AVAILABLE) this.#count(run, 1);
+    for (let index = blockOf(first); index <= blockOf(last); index++) this.#checkMixed(index, first, last);
     for (let index = blockOf(first); index < blockOf(last + 1); index++)
       this.#share(this.#blocks.get(index)!);
     for (let index = blockOf(first); index <= blockOf(last); index++) this.#dropIfAcknowledged(index);
@@ -110,15 +113,18 @@ export class PriorityLevels {
     return levelIn(this.#blockOf(offset), offset);
   }
 
-  /** How to store the inspected records around this one, which is in the window. Undefined if it was not inspected. */
+  /** How to store the inspected records around this one, which is in the window. Undefined if each run is stored as it is. */
   joinedAround(offset: number): readonly JoinedRun[] | undefined {
     const block = offset < this.#end ? this.#blockOf(offset) : undefined;
-    return block && this.#joined(block);
+    return block?.isMixed === true ? this.#joined(block) : undefined;
   }
 
   /** About the number of batches that the inspected records take in the stored state, but not less. */
   countBatches(): number {
-    for (const block of this.#uncounted) this.#joined(block);
+    for (const block of this.#uncounted) {
+      if (block.isMixed) this.#joined(block);
+      else this.#counted(block, this.#states.countRunsIn(block.index));
+    }
     return this.#batches;
   }
 
@@ -153,12 +159,30 @@ export class PriorityLevels {
     let block = this.#blockOf(offset);
     if (block === undefined) {
       const available = this.#available.map(() => 0);
-      block = { index: blockOf(offset), levels: new Uint8Array(BLOCK), available, timestampMs, batches: 0 };
+      block = {
+        index: blockOf(offset),
+        levels: new Uint8Array(BLOCK),
+        available,
+        timestampMs,
+        batches: 0,
+        isMixed: false,
+      };
       this.#blocks.set(block.index, block);
       this.#mixedBlocks += 1;
     }
     if (block.timestampMs < 0) block.timestampMs = timestampMs;
     return block;
+  }
+
+  /** Compares the levels of added records with that of the record before them. */
+  #checkMixed(index: number, first: number, last: number): void {
+    const block = this.#blocks.get(index)!;
+    const base = index * BLOCK;
+    const added = block.levels.subarray(
+      Math.max(first - 1, base, this.#states.start) - base,
+      last + 1 - base,
+    );
+    block.isMixed ||= added.some((level) => level !== added[0]);
   }
 
   /** The block is complete. */
@@ -189,12 +213,15 @@ export class PriorityLevels {
       only.count === 0 &&
       only.marks === 0 &&
       only.acknowledgedPriority === undefined;
-    const batches =
-      (isUntouched ? 0 : runs.length) + (this.#states.isBlockAcknowledged((block.index + 1) * BLOCK) ? 1 : 0);
+    this.#counted(block, isUntouched ? 0 : runs.length);
+    return runs;
+  }
+
+  #counted(block: Block, runs: number): void {
+    const batches = runs + (this.#states.isBlockAcknowledged((block.index + 1) * BLOCK) ? 1 : 0);
     this.#batches += batches - block.batches;
     block.batches = batches;
     this.#uncounted.delete(block);
-    return runs;
   }
 
   /** The records of a run are in one block. */

@@ -69,6 +69,10 @@ const ALL_AVAILABLE = new Uint8Array(BLOCK);
 const NO_COUNTS = new Uint16Array(BLOCK);
 const NO_HOLDS = new Uint32Array(BLOCK);
 
+/** The memory of a block with states of its own, and what its counts and holds add. */
+export const BLOCK_BYTES = BLOCK + 400;
+const DELIVERED_BYTES = 6 * BLOCK + 400;
+
 const emptyBlock = (): Block => ({
   states: ALL_AVAILABLE,
   counts: NO_COUNTS,
@@ -98,6 +102,7 @@ export class RecordStates {
   readonly #counted = new Map<number, number>();
   readonly #uncounted = new Set<number>();
   #runs = 0;
+  #sizeBytes = 0;
 
   constructor(startOffset: number) {
     this.#start = startOffset;
@@ -113,6 +118,11 @@ export class RecordStates {
   /** The offset after the last record in the window. */
   get end(): number {
     return this.#end;
+  }
+
+  /** Without blocks whose records have never changed. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   /** Number of records in the window with this state. */
@@ -209,7 +219,9 @@ export class RecordStates {
     const block = this.#block(first);
     const from = first % BLOCK;
     const size = last + 1 - first;
+    this.#sizeBytes -= bytesOf(block);
     fill(block, from, size, { state, count: isFinished(state) ? 0 : count + (marks << COUNT_BITS), hold });
+    this.#sizeBytes += bytesOf(block);
     this.#recount(index);
     this.#recount(index + 1);
     this.#totals[before]! -= size;
@@ -296,6 +308,12 @@ export class RecordStates {
     return sum;
   }
 
+  /** The same for the block with this number. 0 if its records have never changed. */
+  countRunsIn(index: number): number {
+    const block = this.#block(index * BLOCK);
+    return isUntouched(block) ? 0 : (block.runs ??= runsIn(block));
+  }
+
   /** Neighboring blocks without a change are one run. So are acknowledged ones, which count for the block before them. */
   #runsAddedBy(index: number): number {
     const block = this.#block(index * BLOCK);
@@ -309,6 +327,8 @@ export class RecordStates {
   }
 
   #remove(index: number): void {
+    const block = this.#blocks.get(index);
+    if (block !== undefined) this.#sizeBytes -= bytesOf(block);
     this.#blocks.delete(index);
     this.#runs -= this.#counted.get(index) ?? 0;
     this.#counted.delete(index);
@@ -341,6 +361,9 @@ export const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
 const isUntouched = (block: Block | undefined): boolean =>
   block?.states === ALL_AVAILABLE && block.delivered === 0;
 
+const bytesOf = ({ states, counts }: Block): number =>
+  (states === ALL_AVAILABLE ? 0 : BLOCK_BYTES) + (counts === NO_COUNTS ? 0 : DELIVERED_BYTES);
+
 /** The records have the same state before. */
 function fill(
   block: Block,
@@ -368,12 +391,15 @@ function fill(
   block.holds.fill(hold, from, from + size);
 }
 
+/** Blocked records are stored as available ones, so they do not divide a run. */
 function runsIn({ states, counts, holds }: Block, from = 0): number {
   let runs = 1;
   for (let at = from + 1; at < BLOCK; at++) {
     const before = at - 1;
     const isSame =
-      states[at] === states[before] && counts[at] === counts[before] && holds[at] === holds[before];
+      states[at]! % BLOCKED === states[before]! % BLOCKED &&
+      counts[at] === counts[before] &&
+      holds[at] === holds[before];
     if (!isSame) runs++;
   }
   return runs;

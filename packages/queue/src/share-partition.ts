@@ -13,7 +13,9 @@ import {
   ACQUIRED,
   ARCHIVED,
   AVAILABLE,
+  BLOCK_BYTES,
   BLOCKED,
+  blockOf,
   DEAD,
   isFinished,
   RecordStates,
@@ -27,7 +29,8 @@ import { describeRecord, type RecordDescription } from './record-description.ts'
 import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
-import type { DeathCause, ShareState, ShareStateChange, StoredHold } from './state/share-state.ts';
+import { allBatches, type PagedState } from './state/paged-state.ts';
+import type { DeathCause, ShareStateChange, StateBatch, StoredHold } from './state/share-state.ts';
 
 export interface SharePartitionSettings {
   /** `share.record.lock.duration.ms` */
@@ -43,8 +46,10 @@ export interface SharePartitionSettings {
    * 1,024 records of the window are delivered or expire.
    */
   readonly maxStoredBatches: number;
-  /** Maximum memory for the order of keys and for expirations. While it is used up, only records that were inspected before are delivered. */
+  /** Maximum memory for keys, priorities and expirations. While it is used up, only records that were inspected before are delivered. */
   readonly maxIndexBytes: number;
+  /** Maximum memory for the states of records, their delays and their dead letters. While it is used up, no further records are read. */
+  readonly maxStateBytes: number;
   /** Whether the caller stores dead letters. Otherwise, their records are archived and counted in `droppedCount`. */
   readonly hasDeadLetters: boolean;
   /** How long a record waits after this number of failed deliveries, in ms. */
@@ -78,6 +83,9 @@ const FRONT_RECORDS = 1_024;
 
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 
+/** While this many records are available, further ones are inspected only within a part of `maxIndexBytes`. The rest is for records that wait. */
+const LOOK_AHEAD = { records: 50_000, part: 1 / 8 };
+
 export class SharePartition {
   readonly jobs: JobStates;
   readonly #errors: LastErrors;
@@ -92,14 +100,14 @@ export class SharePartition {
   readonly #inspection: Inspection;
 
   /** `state.startOffset` must be decided. */
-  constructor(state: ShareState, settings: SharePartitionSettings, time: ShardTime) {
+  constructor(state: PagedState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
     this.#errors = new LastErrors(this.#states);
     this.jobs = new JobStates(this.#states, this.#holds, this.#errors);
     this.#inspection = new Inspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#holds, this.#inspection);
-    for (const batch of state.batches) this.#restore(batch, time);
+    for (const batch of allBatches(state)) this.#restore(batch, time);
     this.#advance();
   }
 
@@ -184,19 +192,43 @@ export class SharePartition {
 
   /** Whether to inspect records only so that they expire in time. That may use a quarter of each limit. */
   get canInspectAhead(): boolean {
-    const { maxStoredBatches, maxIndexBytes } = this.settings;
+    const { maxStoredBatches } = this.settings;
+    return 4 * this.#inspection.countBatches() < maxStoredBatches && !this.#usesIndexPart(1 / 4);
+  }
+
+  /** Whether so many records are unfinished that no later ones are read. */
+  get isFull(): boolean {
+    const { maxIndexBytes, maxStateBytes } = this.settings;
     return (
-      4 * this.#inspection.countBatches() < maxStoredBatches && 4 * this.#inspection.sizeBytes < maxIndexBytes
+      this.#isStateFull || this.#inspection.sizeBytes >= maxIndexBytes || this.#stateBytes >= maxStateBytes
     );
   }
 
+  /** About the memory in use. */
+  get sizeBytes(): number {
+    return this.#stateBytes + this.#inspection.sizeBytes;
+  }
+
+  get #stateBytes(): number {
+    return this.#states.sizeBytes + this.#holds.sizeBytes + this.#dead.sizeBytes;
+  }
+
   get #nextUnread(): number | undefined {
-    const { maxStoredBatches, maxIndexBytes } = this.settings;
     const inspection = this.#inspection;
     // Otherwise, reading ahead would fill the state, and so switch priorities off.
-    const maxBatches = inspection.hasPriorities ? maxStoredBatches / 2 : maxStoredBatches;
-    const isFull = inspection.countBatches() >= maxBatches || inspection.sizeBytes >= maxIndexBytes;
-    return isFull ? undefined : this.#states.end;
+    const keepsPriorities =
+      inspection.hasPriorities &&
+      this.#states.total(AVAILABLE) > 0 &&
+      2 * inspection.countBatches() >= this.settings.maxStoredBatches;
+    return keepsPriorities || this.isFull || this.#usesIndexPart(1) ? undefined : this.#states.end;
+  }
+
+  /** Whether the indexes take this part of the memory that they may use for looking ahead. */
+  #usesIndexPart(part: number): boolean {
+    const isFarAhead = this.#states.total(AVAILABLE) >= LOOK_AHEAD.records;
+    return (
+      this.#inspection.sizeBytes >= part * (isFarAhead ? LOOK_AHEAD.part : 1) * this.settings.maxIndexBytes
+    );
   }
 
   get #isStateFull(): boolean {
@@ -378,10 +410,16 @@ export class SharePartition {
     const finished = this.finishedOf(offsets);
     const added = 2 * finished.filter((offset, at) => offset !== finished[at - 1]! + 1).length;
     const [stored, limit] = [inspection.countBatches(), this.settings.maxStoredBatches];
-    if (added === 0 || stored + added <= limit) return undefined;
+    const bytes = Math.ceil(this.#stateBytes) + BLOCK_BYTES * new Set(finished.map(blockOf)).size;
+    const { maxStateBytes } = this.settings;
+    if (added === 0 || (stored + added <= limit && bytes <= maxStateBytes)) return undefined;
+    const cause =
+      bytes > maxStateBytes
+        ? `the unfinished records of the group would take ${bytes} bytes for this partition, above the limit of ${maxStateBytes}`
+        : `the group stores ${stored} ranges of records for this partition, and these records would add ${added}, above the limit of ${limit}`;
     return failure(
       'POLICY_VIOLATION',
-      `the group stores ${stored} ranges of records for this partition, and these records would add ${added}, above the limit of ${limit}: let its workers finish the earlier ones first, or resend fewer records`,
+      `${cause}: let its workers finish the earlier ones first, or resend fewer records`,
     );
   }
 
@@ -404,9 +442,10 @@ export class SharePartition {
     states.advance();
     inspection.advance();
     if (states.total(ARCHIVED) === 0) return;
-    const { maxStoredBatches, maxIndexBytes } = this.settings;
+    const { maxStoredBatches, maxIndexBytes, maxStateBytes } = this.settings;
+    const isSmall = 16 * inspection.sizeBytes < maxIndexBytes && 16 * states.sizeBytes < maxStateBytes;
     // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
-    if (4 * inspection.countBatches() < maxStoredBatches && 2 * inspection.sizeBytes < maxIndexBytes) return;
+    if (4 * inspection.countBatches() < maxStoredBatches && isSmall) return;
     states.mergeFinished((run) => {
       inspection.changed(run, ACKNOWLEDGED);
       this.#changed.add(run);
@@ -430,7 +469,7 @@ export class SharePartition {
     this.#advance();
   }
 
-  #restore(batch: ShareState['batches'][number], time: ShardTime): void {
+  #restore(batch: StateBatch, time: ShardTime): void {
     const { firstOffset, lastOffset, state, deliveryCount, hold, death } = batch;
     const marks = (batch.marks ?? 0) & (SUSPECT | UNSTARTED);
     const waitMs = leftMs(hold, time);
@@ -574,6 +613,7 @@ export class SharePartition {
     if (run.state === ACQUIRED || run.state === WAITING) {
       this.#holds.leave(run.hold, run.last + 1 - run.first);
     }
+    if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
     this.#inspection.changed(run, state);
   }
 }

@@ -69,6 +69,7 @@ export class ShareModel {
         deliveryLimit: this.#prng.pick([2, 5]),
         maxStoredBatches: 100_000,
         maxIndexBytes: 1e9,
+        maxStateBytes: 1e9,
       },
       ...{ maxLocks: this.#prng.pick([30, 5_000]), hasDeadLetters: this.#prng.below(2) === 0 },
       retryDelayMs: (failures) => delayMs * failures,

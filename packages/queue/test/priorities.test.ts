@@ -123,7 +123,9 @@ describe('a share partition with priorities', () => {
   });
 
   it('finds an urgent record behind two million others with the same priority in a megabyte', () => {
-    const backlog = new Backlog(2_000_001, (offset) => (offset < 2_000_000 ? 2 : 9));
+    const backlog = new Backlog(2_000_001, (offset) => (offset < 2_000_000 ? 2 : 9), {
+      maxIndexBytes: 8_000_000,
+    });
     expect(backlog.work()).deep.equal([2_000_000]);
   });
 

@@ -16,6 +16,7 @@ export const settings: SharePartitionSettings = {
   maxLocks: 2_000,
   maxStoredBatches: 1_000,
   maxIndexBytes: 1_000_000,
+  maxStateBytes: 100_000_000,
   hasDeadLetters: false,
   retryDelayMs: () => 0,
 };

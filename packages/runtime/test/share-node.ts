@@ -40,6 +40,7 @@ export class ShareNode extends ReplicaNode {
       maxLocks: 2_000,
       maxStoredBatches: 1_000,
       maxIndexBytes: 1_000_000,
+      maxStateBytes: 100_000_000,
     },
     ...{ deadLetterTopic: undefined, retryDelayMs: () => 0, isolationLevel: 'read_uncommitted' },
     rules: undefined,
@@ -85,6 +86,7 @@ export class ShareNode extends ReplicaNode {
       codecs: {} as Codecs,
       rateLimit: () => this.settings.rateLimit,
       limits: defaultCoordinatorLimits,
+      pageBatches: 256,
       commitTimeout: { ms: 600_000, setting: 'share.coordinator.write.timeout.ms' },
     });
     this.#coordinator.follow({ followLeaderships: (listener) => this.replicas.followLeaderships(listener) });

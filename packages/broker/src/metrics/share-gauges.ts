@@ -64,6 +64,12 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
         value: bytes,
       })),
   );
+  add(
+    'tidemark_share_partitions_stalled',
+    'Number of partitions whose later records a share group cannot get, because it has reached the limit of records that wait for a retry, their key or their dead letter.',
+    ['group'],
+    () => [...sharePartitions.stalledPartitions()].map(([group, value]) => ({ labels: { group }, value })),
+  );
   const byGroup = (count: Parameters<typeof sharePartitions.countsByGroup>[0]) => () =>
     [...sharePartitions.countsByGroup(count)].map(([group, value]) => ({ labels: { group }, value }));
   add(

@@ -12,6 +12,8 @@ const DEFAULTS: Settings = {
   'share.priority.enable': 'true',
   // Workers do not get requests whose caller has stopped waiting.
   'share.expiration.enable': 'true',
+  // Workers lock only the jobs that they run. With Kafka's 2,000, that many long jobs would keep all others from idle workers.
+  'share.partition.max.record.locks': '100000',
 };
 
 export interface GroupOptions extends RetryOptions {

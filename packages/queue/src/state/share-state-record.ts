@@ -1,5 +1,5 @@
-// Records of `__share_group_state`, in Kafka's format: ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey and ShareUpdateValue v0. Returns
-// UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
+// Records of `__share_group_state`, in Kafka's format: ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey and ShareUpdateValue v0. Kafka
+// does not have pages. Returns UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
 
 import {
   failure,
@@ -13,6 +13,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { deathCauses, type StateBatch, type StoredRecordState, type StoredHold } from './share-state.ts';
+import { decodePage, type StatePage } from './state-page.ts';
 import { decodeStartsRecord, STARTS_KEY, type StartsRecord } from './stored-starts.ts';
 
 /** A partition of a topic, as consumed by a share group. */
@@ -33,7 +34,7 @@ interface StoredState {
   readonly batches: readonly StateBatch[];
 }
 
-/** The complete state. */
+/** The complete state, apart from its pages. */
 export interface ShareSnapshot extends StoredState {
   /** Raised when an operator changes the offsets of the group. */
   readonly stateEpoch: number;
@@ -47,13 +48,21 @@ export interface ShareSnapshot extends StoredState {
  */
 export type ShareUpdate = StoredState;
 
+/** A page with the identity of its state. It can outlast that state for a short time. */
+export interface StoredPage extends StatePage, Pick<ShareSnapshot, 'createTimestampMs' | 'stateEpoch'> {
+  readonly id: SharePartitionId;
+}
+
 /** Without a value, the record is a tombstone. */
 export type ShareStateRecord = { readonly id: SharePartitionId } & (
   | { readonly type: 'snapshot'; readonly value: ShareSnapshot | undefined }
   | { readonly type: 'update'; readonly value: ShareUpdate | undefined }
+  | { readonly type: 'page'; readonly firstOffset: number; readonly value: StoredPage | undefined }
 );
 
 const TYPES = ['snapshot', 'update'] as const;
+/** Far from Kafka's types. */
+const PAGE_TYPE = 10_000;
 const VALUE_VERSION = 0;
 
 const stateCodes: Readonly<Record<StoredRecordState, number>> = {
@@ -69,13 +78,25 @@ const DEATH = 10_001;
 const ACKNOWLEDGED_PRIORITY = 10_002;
 const MARKS = 10_003;
 
-export function encodeShareStateRecord({ id, type, value }: ShareStateRecord): EncodedRecord {
+export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord {
+  const { id, type } = record;
   const key = new KafkaWriter();
-  key.int16(TYPES.indexOf(type));
+  key.int16(type === 'page' ? PAGE_TYPE : TYPES.indexOf(type));
   key.string(id.groupId);
   key.uuid(id.topicId);
   key.int32(id.partition);
-  return { key: key.finish(), value: value === undefined ? null : encodeValue(value) };
+  if (type === 'page') key.int64(record.firstOffset);
+  if (record.value === undefined) return { key: key.finish(), value: null };
+  return { key: key.finish(), value: type === 'page' ? encodePage(record.value) : encodeValue(record.value) };
+}
+
+function encodePage({ stateEpoch, createTimestampMs, bytes }: StoredPage): Uint8Array {
+  const writer = new KafkaWriter();
+  writer.int16(VALUE_VERSION);
+  writer.int32(stateEpoch);
+  writer.int64(createTimestampMs);
+  writer.compactBytes(bytes);
+  return writer.finish();
 }
 
 function encodeValue(value: ShareSnapshot | ShareUpdate): Uint8Array {
@@ -139,23 +160,30 @@ export function decodeShareStateRecord(
     const reader = new KafkaReader(key);
     const code = reader.int16();
     if (code === STARTS_KEY) return { ok: true, record: decodeStartsRecord(reader, value) };
-    const type = TYPES[code];
+    const type = code === PAGE_TYPE ? 'page' : TYPES[code];
     if (type === undefined) return tooNew(`a key of type ${code}`);
     const groupId = reader.string();
     const id = { groupId, topicId: reader.uuid(), partition: reader.int32() as PartitionIndex };
-    if (value === null) return { ok: true, record: { id, type, value: undefined } };
-    const fields = new KafkaReader(value);
-    const version = fields.int16();
+    const fields = value === null ? undefined : new KafkaReader(value);
+    const version = fields?.int16() ?? VALUE_VERSION;
     if (version !== VALUE_VERSION) return tooNew(`a value of version ${version}`);
     const record: ShareStateRecord =
-      type === 'snapshot'
-        ? { id, type, value: decodeSnapshot(fields) }
-        : { id, type, value: decodeUpdate(fields) };
+      type === 'page'
+        ? { id, type, firstOffset: reader.int64(), value: fields && decodeStoredPage(id, fields) }
+        : type === 'snapshot'
+          ? { id, type, value: fields && decodeSnapshot(fields) }
+          : { id, type, value: fields && decodeUpdate(fields) };
     return { ok: true, record };
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;
     return failure('CORRUPT_MESSAGE', `A record of __share_group_state ${error.message}.`);
   }
+}
+
+function decodeStoredPage(id: SharePartitionId, reader: KafkaReader): StoredPage {
+  const stateEpoch = reader.int32();
+  const createTimestampMs = reader.int64();
+  return { id, stateEpoch, createTimestampMs, ...decodePage(reader.compactBytes()) };
 }
 
 function decodeSnapshot(reader: KafkaReader): ShareSnapshot {

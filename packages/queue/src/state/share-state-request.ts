@@ -1,6 +1,7 @@
 // Requests to the coordinator of a share partition's state.
 
 import type { Failure, RequestId } from '@tidemark/core';
+import type { PagedState } from './paged-state.ts';
 import type { SharePartitionId, ShareSnapshot } from './share-state-record.ts';
 import type { ShareStateChange } from './share-state.ts';
 import type { StoredStarts } from './stored-starts.ts';
@@ -29,7 +30,10 @@ export interface ReadShareState {
   readonly leaderEpoch: number;
 }
 
-/** Errors: RESOURCE_NOT_FOUND, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH if the state has been replaced. */
+/**
+ * The change has at most `MAX_WRITTEN_BATCHES`. Errors: RESOURCE_NOT_FOUND, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH if the state has been replaced,
+ * COORDINATOR_LOAD_IN_PROGRESS while too many earlier changes are not in pages yet.
+ */
 export interface WriteShareState {
   readonly type: 'write';
   readonly requestId: RequestId;
@@ -57,7 +61,9 @@ export interface WriteStarts {
   readonly value: StoredStarts | undefined;
 }
 
-export type ReadShareStateResponse = { readonly ok: true; readonly state: ShareSnapshot } | Failure;
+export type ReadShareStateResponse =
+  | { readonly ok: true; readonly state: PagedState & ShareSnapshot }
+  | Failure;
 
 export interface ShareStateReply {
   readonly type: ShareStateRequest['type'] | WriteStarts['type'];

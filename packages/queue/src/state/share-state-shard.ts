@@ -1,7 +1,7 @@
 // The states of share partitions in one partition of `__share_group_state`, while this broker leads it.
 //
 // Contract: that of `Shard`. The leader of the consumed partition reads the state once and then writes its changes. Epochs fence earlier
-// leaders and outdated states.
+// leaders and outdated states. Requests write only snapshots and updates. `tick` keeps these small by moving their batches to pages.
 
 import {
   failure,
@@ -17,13 +17,16 @@ import {
   type ShardTime,
   type TopicId,
 } from '@tidemark/core';
-import { mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
+import { PageTable } from './page-table.ts';
+import { moveToPages, type PagedState } from './paged-state.ts';
+import { MAX_WRITTEN_BATCHES, mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 import {
   decodeShareStateRecord,
   encodeShareStateRecord,
   type SharePartitionId,
   type ShareSnapshot,
   type ShareStateRecord,
+  type StoredPage,
 } from './share-state-record.ts';
 import type { ShareStateReply, ShareStateRequest, WriteStarts } from './share-state-request.ts';
 import { encodeStartsRecord, type StartsRecord, type StoredStarts } from './stored-starts.ts';
@@ -36,6 +39,15 @@ export interface ShareStateTypes {
 
 export type ShareStateOutput = ShardOutput<ShareStateTypes>;
 
+export interface PagingOptions {
+  /** Whether `metadata.version` allows pages. */
+  readonly isAllowed: () => boolean;
+  /** A page has up to this number of batches. Those of a snapshot are moved to pages when it has more than half as many. */
+  readonly pageBatches: number;
+}
+
+export const PAGE_BATCHES = 256;
+
 /** The latest snapshot with all later changes. */
 interface KnownState extends ShareSnapshot {
   readonly id: SharePartitionId;
@@ -45,6 +57,8 @@ interface KnownState extends ShareSnapshot {
 
 /** States with fewer batches are written as a whole. */
 const SMALL = 16;
+/** The size of the pages in one write. It can be exceeded by a few pages. */
+const MAX_PAGES_BYTES = 64 * 1024;
 /** The only key in the timeline of a share partition. */
 const STATE = '';
 
@@ -59,7 +73,15 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
   readonly #states = new Timeline<KnownState>();
   /** By group. */
   readonly #starts = new Timeline<StoredStarts>();
+  readonly #pages = new PageTable();
+  readonly #paging: PagingOptions;
+  /** The states whose pages may have to be written or removed, in the order of their turns. */
+  readonly #due = new Set<string>();
   #serving: 'loading' | 'active' | 'resigned' = 'loading';
+
+  constructor(paging: PagingOptions) {
+    this.#paging = paging;
+  }
 
   encode(record: ShareStateTypes['record']): EncodedRecord {
     return record.type === 'starts' ? encodeStartsRecord(record) : encodeShareStateRecord(record);
@@ -77,6 +99,13 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
       return;
     }
     const key = shareStateKey(record.id);
+    if (record.type === 'page') this.#pages.set(offset, key, record.firstOffset, record.value);
+    else this.#replayState(key, record, offset);
+    if (this.#needsPaging(key) || this.#hasObsoletePages(key)) this.#due.add(key);
+    else this.#due.delete(key);
+  }
+
+  #replayState(key: string, record: Exclude<ShareStateRecord, { type: 'page' }>, offset: number): void {
     if (record.type === 'snapshot') {
       const { id, value } = record;
       this.#states.set(offset, key, STATE, value && { ...value, id, changed: [] });
@@ -90,21 +119,27 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     this.#states.set(offset, key, STATE, { ...state, ...fields, startOffset, batches, changed });
   }
 
-  committed(highWatermark: number): ShareStateOutput {
+  committed(highWatermark: number, time: ShardTime): ShareStateOutput {
     this.#states.commit(highWatermark);
     this.#starts.commit(highWatermark);
-    return NO_OUTPUT;
+    this.#pages.commit(highWatermark);
+    return this.#nextTick(time);
   }
 
   revertTo(endOffset: number): void {
-    this.#states.revertTo(endOffset);
+    for (const key of this.#states.revertTo(endOffset)) this.#due.add(key);
+    for (const key of this.#pages.revertTo(endOffset)) this.#due.add(key);
     this.#starts.revertTo(endOffset);
   }
 
-  activate(): ShareStateOutput {
+  writeFailed(_records: unknown, _failed: Failure, time: ShardTime): ShareStateOutput {
+    return this.#nextTick(time);
+  }
+
+  activate(time: ShardTime): ShareStateOutput {
     invariant(this.#serving === 'loading', 'a shard is activated twice');
     this.#serving = 'active';
-    return NO_OUTPUT;
+    return this.#nextTick(time);
   }
 
   handle(request: ShareStateTypes['request'], time: ShardTime): ShareStateOutput {
@@ -113,7 +148,8 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
       const { groupId, value } = request;
       return this.#answered(request, { ok: true }, [{ type: 'starts', groupId, value }]);
     }
-    const state = this.#latest(shareStateKey(request.id));
+    const key = shareStateKey(request.id);
+    const state = this.#latest(key);
     const refused = this.#refusal(request, state);
     if (refused !== undefined) return this.#answered(request, refused);
     switch (request.type) {
@@ -123,17 +159,30 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
         return this.#answered(request, { ok: true }, tombstones(request.id));
       case 'read': {
         const record = changed(state!, request.leaderEpoch, unchanged(state!), time);
+        const pages = [...this.#pagesOf(key, state!)];
         // The record is also written if the epoch is the same: the response must not be sent before everything in it is committed.
-        return this.#answered(request, { ok: true, state: state! }, [record]);
+        return this.#answered(request, { ok: true, state: { ...state!, pages } }, [record]);
       }
       case 'write': {
         const { leaderEpoch, change } = request;
+        if (state!.batches.length > 2 * MAX_WRITTEN_BATCHES && this.#needsPaging(key)) {
+          this.#due.add(key);
+          return { ...this.#answered(request, BEHIND), nextDeadlineMs: time.nowMs };
+        }
         return this.#answered(request, { ok: true }, [changed(state!, leaderEpoch, change, time)]);
       }
     }
   }
 
-  tick(): ShareStateOutput {
+  /** Serves one state. The next tick follows when its records are committed. */
+  tick(time: ShardTime): ShareStateOutput {
+    for (const key of this.#due) {
+      this.#due.delete(key);
+      const hasObsolete = this.#hasObsoletePages(key);
+      if (!hasObsolete && !this.#needsPaging(key)) continue;
+      this.#due.add(key);
+      return { ...NO_OUTPUT, records: hasObsolete ? this.#pageTombstones(key) : this.#paged(key, time) };
+    }
     return NO_OUTPUT;
   }
 
@@ -142,14 +191,18 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return NO_OUTPUT;
   }
 
-  /** The committed state, for the offsets of the group. */
+  /** The committed state without its pages, for the offsets of the group. */
   describe(id: SharePartitionId): ShareSnapshot | undefined {
     return this.#states.committed(shareStateKey(id)).get(STATE);
   }
 
-  /** All committed states. */
-  *states(): Generator<ShareSnapshot & { readonly id: SharePartitionId }> {
-    for (const key of this.#states.committedOwners()) yield this.#states.committed(key).get(STATE)!;
+  /** All committed states. Their pages can be newer. */
+  *states(): Generator<PagedState & ShareSnapshot & { readonly id: SharePartitionId }> {
+    for (const key of this.#states.committedOwners()) {
+      const state = this.#states.committed(key).get(STATE)!;
+      const pages = this.#pagesOf(key, state);
+      yield pages.length === 0 ? state : { ...state, pages };
+    }
   }
 
   /** The committed starts, by group. */
@@ -172,6 +225,49 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
 
   #latest(key: string): KnownState | undefined {
     return this.#states.latest(key).get(STATE);
+  }
+
+  #nextTick({ nowMs }: ShardTime): ShareStateOutput {
+    return this.#due.size === 0 ? NO_OUTPUT : { records: [], replies: [], nextDeadlineMs: nowMs };
+  }
+
+  /** Pages are written only when there are no obsolete ones, so all of them belong to the same state. */
+  #pagesOf(key: string, state: KnownState): readonly StoredPage[] {
+    const pages = this.#pages.of(key);
+    return pages.length === 0 || isSameState(pages[0]!, state) ? pages : [];
+  }
+
+  #needsPaging(key: string): boolean {
+    const { pageBatches, isAllowed } = this.#paging;
+    return 2 * (this.#latest(key)?.batches.length ?? 0) > pageBatches && isAllowed();
+  }
+
+  #hasObsoletePages(key: string): boolean {
+    const [first] = this.#pages.of(key);
+    return first !== undefined && isObsolete(first, this.#latest(key));
+  }
+
+  #pageTombstones(key: string): readonly ShareStateRecord[] {
+    const pages = this.#pages.of(key);
+    const state = this.#latest(key);
+    return pages
+      .slice(0, Math.ceil(MAX_PAGES_BYTES / maxKeyBytes(pages[0]!.id)))
+      .filter((page) => isObsolete(page, state))
+      .map(({ id, firstOffset }) => ({ id, type: 'page', firstOffset, value: undefined }));
+  }
+
+  /** The changed pages, and a snapshot without the batches that they now contain. */
+  #paged(key: string, { timestampMs }: ShardTime): readonly ShareStateRecord[] {
+    const state = this.#latest(key)!;
+    const { id, stateEpoch, createTimestampMs, startOffset } = state;
+    const { pages, batches } = moveToPages(
+      { startOffset, batches: state.batches, pages: this.#pages.of(key) },
+      { pageBatches: this.#paging.pageBatches, maxBytes: MAX_PAGES_BYTES, keyBytes: maxKeyBytes(id) },
+    );
+    const records = [...pages].map(([firstOffset, page]): ShareStateRecord => {
+      return { id, type: 'page', firstOffset, value: page && { id, stateEpoch, createTimestampMs, ...page } };
+    });
+    return [...records, snapshot({ ...state, batches }, timestampMs)];
   }
 
   #refusal(request: ShareStateRequest, state: KnownState | undefined): Failure | undefined {
@@ -199,10 +295,9 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
       return failure('FENCED_LEADER_EPOCH', message);
     }
     if (request.type === 'read') return undefined;
-    const { stateEpoch, createTimestampMs } = request.state;
-    return stateEpoch === state.stateEpoch && createTimestampMs === state.createTimestampMs
+    return isSameState(request.state, state)
       ? undefined
-      : fencedState(stateEpoch, state.stateEpoch);
+      : fencedState(request.state.stateEpoch, state.stateEpoch);
   }
 
   #answered(
@@ -213,6 +308,22 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return { ...NO_OUTPUT, records, replies: [{ type, requestId, response }] };
   }
 }
+
+const BEHIND = failure(
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'earlier changes of the state are being moved to its pages',
+);
+
+type StateIdentity = Pick<ShareSnapshot, 'createTimestampMs' | 'stateEpoch'>;
+
+const isSameState = (one: StateIdentity, other: StateIdentity): boolean =>
+  one.stateEpoch === other.stateEpoch && one.createTimestampMs === other.createTimestampMs;
+
+const isObsolete = (page: StoredPage, state: KnownState | undefined): boolean =>
+  state === undefined || !isSameState(page, state) || page.lastOffset < state.startOffset;
+
+/** With the frame of its record. */
+const maxKeyBytes = ({ groupId }: SharePartitionId): number => 64 + 3 * groupId.length;
 
 const fencedState = (epoch: number, current: number): Failure =>
   failure(

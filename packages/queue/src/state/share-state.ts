@@ -47,6 +47,33 @@ export interface ShareState {
 export interface ShareStateChange extends ShareState {
   /** Number of finished records after the start offset, for the lag of the group (KIP-1226). */
   readonly completeCount: number;
+  /** Set if the start offset moves back. The batches then contain all records up to the former one. Not stored. */
+  readonly formerStartOffset?: number | undefined;
+}
+
+/** With up to 110 bytes each, they fit into a record four times. */
+export const MAX_WRITTEN_BATCHES = 2_048;
+
+/**
+ * Divides a change into parts that are written one after the other. The state is valid after each of them: the last batches come first, so that
+ * the start offset moves back only over records whose state is stored.
+ */
+export function partsOf(
+  change: ShareStateChange,
+  maxBatches = MAX_WRITTEN_BATCHES,
+): readonly ShareStateChange[] {
+  const { startOffset, completeCount, batches, formerStartOffset = startOffset } = change;
+  if (batches.length <= maxBatches) return [change];
+  const parts: ShareStateChange[] = [];
+  for (let at = 0; at < batches.length; at += maxBatches) {
+    const storedFrom = at === 0 ? startOffset : Math.min(formerStartOffset, batches[at]!.firstOffset);
+    parts.push({
+      startOffset: Math.max(startOffset, storedFrom),
+      completeCount,
+      batches: batches.slice(at, at + maxBatches),
+    });
+  }
+  return parts.reverse();
 }
 
 /** The batches with changed ones, from `startOffset` on. Both lists are in offset order without overlaps, and so is the result. */

@@ -23,12 +23,12 @@ type Unnumbered<R> = R extends unknown ? Omit<R, 'requestId' | 'id'> : never;
 
 /** A coordinator whose writes are committed at once. */
 class Coordinator {
-  shard = new ShareStateShard();
+  shard = new ShareStateShard({ pageBatches: 256, isAllowed: () => false });
   readonly log: ShareStateRecord[] = [];
 
   constructor(records: readonly ShareStateRecord[] = []) {
     for (const record of records) this.#append(record);
-    this.shard.activate();
+    this.shard.activate(time);
   }
 
   ask(request: Unnumbered<ShareStateRequest>): ReadShareStateResponse | { ok: true } {
@@ -60,7 +60,7 @@ class Coordinator {
 
   #append(record: ShareStateRecord): void {
     this.shard.replay(record, this.log.push(record) - 1);
-    this.shard.committed(this.log.length);
+    this.shard.committed(this.log.length, time);
   }
 }
 

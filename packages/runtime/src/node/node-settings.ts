@@ -14,6 +14,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
 import { type FolderSettings, type LogConfig } from '@tidemark/log';
 import { defaultRaftLimits } from '@tidemark/raft';
+import { PAGE_BATCHES } from '@tidemark/queue';
 import type { BrokerLifecycleOptions } from '../broker-lifecycle.ts';
 import { defaultCoordinatorLimits, type CoordinatorLimits } from '../coordinator/index.ts';
 import type { GroupCoordinatorOptions } from '../group/index.ts';
@@ -60,7 +61,7 @@ export interface NodeSettings {
     TransactionCoordinatorOptions,
     'commitTimeout' | 'expirationCheckMs' | 'limits' | 'settings'
   >;
-  readonly shares: Pick<ShareStateCoordinatorOptions, 'commitTimeout' | 'limits'> &
+  readonly shares: Pick<ShareStateCoordinatorOptions, 'commitTimeout' | 'limits' | 'pageBatches'> &
     Pick<SharePartitionsOptions, 'maxWaitingFetches' | 'writeTimeoutMs'> & {
       /** The settings of a share group under the given image. */
       readonly settings: (image: MetadataImage, groupId: string) => ShareGroupSettings;
@@ -217,13 +218,18 @@ function transactionSettings(config: BrokerConfig, limits: CoordinatorLimits): N
 
 function shareSettings(config: BrokerConfig, limits: CoordinatorLimits): NodeSettings['shares'] {
   const writeTimeout = 'share.coordinator.write.timeout.ms';
-  const known = new WeakMap<object, ShareGroupSettings>();
+  const [paged, unpaged] = [
+    new WeakMap<object, ShareGroupSettings>(),
+    new WeakMap<object, ShareGroupSettings>(),
+  ];
   return {
     settings: (image, groupId) => {
       const overrides = image.groupConfigs(groupId);
+      const hasPages = image.allows('shareStatePages');
+      const known = hasPages ? paged : unpaged;
       const before = known.get(overrides);
       if (before !== undefined) return before;
-      const settings = shareGroupSettings(groupConfigOf(config, overrides));
+      const settings = shareGroupSettings(groupConfigOf(config, overrides), hasPages);
       known.set(overrides, settings);
       return settings;
     },
@@ -231,6 +237,7 @@ function shareSettings(config: BrokerConfig, limits: CoordinatorLimits): NodeSet
     commitTimeout: { ms: config.get(writeTimeout), setting: writeTimeout },
     writeTimeoutMs: config.get(writeTimeout),
     maxWaitingFetches: 10_000,
+    pageBatches: PAGE_BATCHES,
   };
 }
 

@@ -1,10 +1,16 @@
 // Changes of a stored state that take effect when it is loaded.
 
-import { mergeBatches, type ShareState, type ShareStateChange, type StateBatch } from '@tidemark/queue';
+import {
+  allBatches,
+  mergeBatches,
+  type PagedState,
+  type ShareStateChange,
+  type StateBatch,
+} from '@tidemark/queue';
 
 /** Returns what has to be stored before the state is used, if anything. */
 export function changeAtStart(
-  state: ShareState,
+  state: PagedState,
   highWatermark: number,
   logEndOffset: number,
 ): ShareStateChange | undefined {
@@ -22,15 +28,12 @@ const startingAt = (startOffset: number): ShareStateChange => ({
  * After an unclean leader election, the log can end before records that the group has received. New records will get their offsets, so the old
  * states must go.
  */
-function lostRecords(
-  { startOffset, batches }: ShareState,
-  logEndOffset: number,
-): ShareStateChange | undefined {
+function lostRecords(stored: PagedState, logEndOffset: number): ShareStateChange | undefined {
+  const { startOffset } = stored;
+  const batches = [...allBatches(stored, Math.max(startOffset, logEndOffset))];
   const firstOffset = Math.min(startOffset, logEndOffset);
-  const lost = batches.filter(({ lastOffset, state, deliveryCount, acknowledgedPriority, marks }) => {
-    const wasDelivered =
-      state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks) !== undefined;
-    return lastOffset >= logEndOffset && wasDelivered;
+  const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks }) => {
+    return state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks) !== undefined;
   });
   if (lost.length === 0 && startOffset <= logEndOffset) return undefined;
   const lastOffset = Math.max(startOffset - 1, lost.at(-1)?.lastOffset ?? 0);
@@ -38,10 +41,14 @@ function lostRecords(
   return { startOffset: firstOffset, completeCount: 0, batches: [fresh] };
 }
 
-export function withChange(state: ShareState, change: ShareStateChange | undefined): ShareState {
+export function withChange(state: PagedState, change: ShareStateChange | undefined): PagedState {
   if (change === undefined) return state;
   const { startOffset } = change;
-  return { startOffset, batches: mergeBatches(state.batches, change.batches, startOffset) };
+  return {
+    startOffset,
+    batches: mergeBatches(state.batches, change.batches, startOffset),
+    pages: state.pages,
+  };
 }
 
 /** Makes finished records available again. `offsets` are in ascending order. Those before the start offset move it back. */
@@ -64,6 +71,7 @@ export function withRedelivered(
   }
   return {
     startOffset: firstOffset,
+    formerStartOffset: startOffset,
     completeCount: completeCount + startOffset - firstOffset - offsets.length,
     batches: mergeBatches(batches, reopened, firstOffset),
   };

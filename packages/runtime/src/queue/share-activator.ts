@@ -5,7 +5,7 @@
 
 import { integer, struct, text, uuid, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import type { TopicImage } from '@tidemark/controller';
-import type { SharePartitionId, ShareState } from '@tidemark/queue';
+import type { PagedState, SharePartitionId } from '@tidemark/queue';
 import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
 import { PeriodicTask } from '../periodic-task.ts';
@@ -69,7 +69,7 @@ export class ShareActivator {
 }
 
 function hasWork(
-  { startOffset, batches }: ShareState,
+  { startOffset, batches, pages = [] }: PagedState,
   { rules, deliveryLimit }: ShareGroupSettings,
   topic: TopicImage,
 ): boolean {
@@ -77,5 +77,8 @@ function hasWork(
   if (startOffset < 0) return false;
   if (rules?.expiration !== undefined || topic.configs.has('share.record.ttl.ms')) return true;
   // A last attempt ends when its lock expires.
-  return batches.some(({ death, deliveryCount }) => death !== undefined || deliveryCount >= deliveryLimit);
+  return (
+    batches.some(({ death, deliveryCount }) => death !== undefined || deliveryCount >= deliveryLimit) ||
+    pages.some(({ hasDeaths, highestDeliveryCount }) => hasDeaths || highestDeliveryCount >= deliveryLimit)
+  );
 }

@@ -8,6 +8,7 @@ import {
   failure,
   invariant,
   isFailure,
+  partitionName,
   type Clock,
   type Failure,
   type Offset,
@@ -38,7 +39,7 @@ import { bytesOf, deliverableBatches } from './read-batches.ts';
 import { RecordReader } from './record-reader.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { checkRedeliverable } from './redeliverable.ts';
-import { withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import { BROKER_MEMORY, withPriorities, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
 export interface SharePartitionLeaderOptions {
@@ -54,6 +55,8 @@ export interface SharePartitionLeaderOptions {
   readonly permits: PermitSource;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
+  /** Whether the share partitions of this broker together have used up their memory. */
+  readonly isMemoryLow: () => boolean;
   /** Called once, when this instance cannot be used any more. */
   readonly onEnd: () => void;
   readonly onError: (cause: unknown, doing: string) => void;
@@ -110,6 +113,7 @@ export interface Delivery {
 const READ_MS = 100;
 /** The size of a read that is not for a member. */
 const READ_BYTES = 1024 * 1024;
+const STALL_LOG_MS = 60_000;
 const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
@@ -139,6 +143,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly #waiting = new Set<() => void>();
   #usedAtMs: number;
   #isActivating = false;
+  #stallLoggedAtMs = -Infinity;
   /** Number of times that records may have become available. */
   availabilities = 0;
 
@@ -182,6 +187,17 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   get pausedDeadLetters(): PausedDeadLetters | undefined {
     return this.#deadLetters?.paused;
+  }
+
+  get sizeBytes(): number {
+    return this.#records?.sizeBytes ?? 0;
+  }
+
+  /** Whether the log has records that the group cannot get, because too many earlier ones are unfinished. */
+  get isStalled(): boolean {
+    const records = this.#records;
+    if (records === undefined || records.endOffset >= this.#reader.endOffset) return false;
+    return records.status.available === 0 && records.isFull;
   }
 
   /** Number of records that were given up without a dead letter. */
@@ -430,7 +446,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   get #settings(): SharePartitionSettings {
     const settings = this.#groupSettings;
     const hasDeadLetters = this.#deadLetterTopic !== undefined;
-    return { ...settings, hasDeadLetters, inspection: settings.rules?.inspection };
+    const usual = { ...settings, hasDeadLetters, inspection: settings.rules?.inspection };
+    return this.#options.isMemoryLow() ? { ...usual, ...BROKER_MEMORY.limits } : usual;
   }
 
   /** Dead letters in the partition itself would be delivered again, without end. */
@@ -447,7 +464,8 @@ export class SharePartitionLeader implements PartitionWatcher {
       this.end(state);
       return state;
     }
-    this.#state = state;
+    // Writes need only the epochs.
+    this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
     const change = changeAtStart(state, partition.highWatermark, partition.log.logEndOffset);
     const failed = change && (await states.write(id, state, change, this.#pauses));
     if (failed !== undefined) this.end(failed);
@@ -558,6 +576,16 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#ended;
   }
 
+  #logStall(): void {
+    const { id, partition, clock, onError } = this.#options;
+    if (clock.monotonicMs() - this.#stallLoggedAtMs < STALL_LOG_MS) return;
+    this.#stallLoggedAtMs = clock.monotonicMs();
+    const { waiting, blocked, dead } = this.#records!.status;
+    const message = `${waiting} records wait for a retry, ${blocked} for their key and ${dead} for their dead letters, which is the limit: later ones are delivered when some of these are finished`;
+    const name = partitionName(partition.topic, partition.index);
+    onError(failure('POLICY_VIOLATION', message), `delivering ${name} to share group ${id.groupId}`);
+  }
+
   /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
   #stored(): Promise<Failure | undefined> {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended);
@@ -620,6 +648,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   #available(): void {
     this.availabilities += 1;
     this.wakeNext();
+    if (this.isStalled) this.#logStall();
   }
 }
 

@@ -20,7 +20,7 @@ import {
   type ObservedRecords,
 } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
-import { settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
+import { BROKER_MEMORY, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
@@ -42,6 +42,8 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
 
 /** The state of a partition that no member has used for this time is dropped from memory, in ms. */
 const IDLE_MS = 300_000;
+/** How often the memory of all partitions is added up, in ms. */
+const MEMORY_CHECK_MS = 1_000;
 /** For metrics. The records of further groups are not counted. */
 const MAX_COUNTED_GROUPS = 1_000;
 const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
@@ -63,6 +65,7 @@ export class SharePartitions implements LeadershipListener {
     deletedCount: new Map<string, number>(),
     filteredCount: new Map<string, number>(),
   };
+  #memory = { isLow: false, checkedAtMs: -Infinity };
   #unfollow: (() => void) | undefined;
 
   constructor(options: SharePartitionsOptions) {
@@ -115,6 +118,7 @@ export class SharePartitions implements LeadershipListener {
         () => settings(groupId),
         () => partition.settings.recordTtlMs,
       ),
+      isMemoryLow: () => this.#isMemoryLow(),
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
         for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);
@@ -228,6 +232,15 @@ export class SharePartitions implements LeadershipListener {
     );
   }
 
+  /** By group: the number of partitions with records that it cannot get, because too many earlier ones are unfinished. */
+  stalledPartitions(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const { groups } of this.#led.values()) {
+      for (const [groupId, { isStalled }] of groups) addTo(counts, groupId, isStalled ? 1 : 0);
+    }
+    return counts;
+  }
+
   /** What groups keep beyond the retention limits of the partitions that this broker leads. */
   retentionHolds(): readonly (RetentionHold & { readonly partition: Partition })[] {
     return [...this.#led.keys()].flatMap((partition) =>
@@ -253,6 +266,15 @@ export class SharePartitions implements LeadershipListener {
 
   #leaders(): readonly SharePartitionLeader[] {
     return [...this.#led.values()].flatMap(({ groups }) => [...groups.values()]);
+  }
+
+  #isMemoryLow(): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#memory.checkedAtMs >= MEMORY_CHECK_MS) {
+      const sizeBytes = this.#leaders().reduce((sum, leader) => sum + leader.sizeBytes, 0);
+      this.#memory = { isLow: sizeBytes > BROKER_MEMORY.maxBytes, checkedAtMs: nowMs };
+    }
+    return this.#memory.isLow;
   }
 
   #dropIdle(): Promise<void> {

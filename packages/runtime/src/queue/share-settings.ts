@@ -28,11 +28,24 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
   readonly rateLimit?: RateLimit | undefined;
 }
 
-/** With up to 60 bytes per batch, the state fits into a record of 1 MB, also if the locked records divide its batches further. */
-const MAX_STORED_BATCHES = 15_000;
+const MIB = 1024 * 1024;
 
-/** For each partition of a group. Enough for about 500,000 records with an order, 3 million with mixed priorities, or 25 million with the same one. */
-const MAX_INDEX_BYTES = 8 * 1024 * 1024;
+/** A new leader gets the pages of a state in one message of about 10 MB. */
+const MAX_STORED_BATCHES = 2_000_000;
+/** With up to 60 bytes per batch, a state without pages fits into a record of 1 MB, also if the locked records divide its batches further. */
+const MAX_UNPAGED_BATCHES = 15_000;
+
+/**
+ * For each partition of a group. The indexes hold about 4 million records with an order. An eighth of them is for looking ahead: 500,000 records with
+ * an order, 3 million with mixed priorities, or 25 million with the same one.
+ */
+const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
+
+/** The limits of each partition while all those of a broker together take more than `maxBytes`. */
+export const BROKER_MEMORY = {
+  maxBytes: 512 * MIB,
+  limits: { maxIndexBytes: 8 * MIB, maxStateBytes: 16 * MIB },
+};
 
 const NO_RULES: RecordRules = {
   inspection: '',
@@ -42,7 +55,8 @@ const NO_RULES: RecordRules = {
   agingMs: undefined,
 };
 
-export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
+/** `hasPages`: whether `metadata.version` allows pages in the stored state. */
+export function shareGroupSettings(config: GroupConfig, hasPages: boolean): ShareGroupSettings {
   const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
   const retries = shareRetryPolicy(config);
   const max = config.get('share.rate.limit.max');
@@ -51,8 +65,8 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     canRenew: config.get('share.renew.acknowledge.enable'),
     deliveryLimit: config.get('share.delivery.count.limit'),
     maxLocks: config.get('share.partition.max.record.locks'),
-    maxStoredBatches: MAX_STORED_BATCHES,
-    maxIndexBytes: MAX_INDEX_BYTES,
+    maxStoredBatches: hasPages ? MAX_STORED_BATCHES : MAX_UNPAGED_BATCHES,
+    ...MEMORY_LIMITS,
     retryDelayMs: (failures) => retryDelayMs(retries, failures),
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),

@@ -26,6 +26,8 @@ export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
   readonly image: () => MetadataImage;
   /** The current rate limit of a group. */
   readonly rateLimit: (groupId: string) => RateLimit | undefined;
+  /** The maximum number of batches in a page of a state. */
+  readonly pageBatches: number;
 }
 
 const MAX_RECORDS_PER_WRITE = 1_000;
@@ -37,8 +39,11 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
   readonly #limiters = new Map<string, RateLimiter>();
   #grantCount = 0;
 
-  constructor(options: CoordinatedPartitionOptions, rateLimit: ShareStateCoordinatorOptions['rateLimit']) {
-    const shard = new ShareStateShard();
+  constructor(
+    options: CoordinatedPartitionOptions,
+    { image, pageBatches, rateLimit }: ShareStateCoordinatorOptions,
+  ) {
+    const shard = new ShareStateShard({ pageBatches, isAllowed: () => image().allows('shareStatePages') });
     super(options, shard);
     this.#shard = shard;
     this.#rateLimit = rateLimit;
@@ -111,7 +116,7 @@ export class ShareStateCoordinator {
       ...options,
       topic: SHARE_STATE_TOPIC,
       keyName: 'share partition',
-      open: (partition) => new CoordinatedShareStates(partition, options.rateLimit),
+      open: (partition) => new CoordinatedShareStates(partition, options),
     });
   }
 
@@ -133,7 +138,7 @@ export class ShareStateCoordinator {
     return isFailure(found) ? found : found.ask(request).answer;
   }
 
-  /** The committed state. */
+  /** The committed state without its pages. */
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
     const found = this.#coordinator.find(shareStateKey(id));
     return isFailure(found) ? found : found.describe(id);

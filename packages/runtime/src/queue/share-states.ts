@@ -7,17 +7,22 @@ import {
   byteString,
   failure,
   isFailure,
+  listOf,
   MalformedRecord,
   SHARE_STATE_TOPIC,
   struct,
+  trailing,
   type Failure,
   type FieldCodec,
 } from '@tidemark/core';
 import type { TopicImage } from '@tidemark/controller';
 import {
+  decodePage,
   decodeShareStateRecord,
   encodeShareStateRecord,
+  partsOf,
   shareStateKey,
+  type PagedState,
   type SharePartitionId,
   type ShareSnapshot,
   type ShareStateChange,
@@ -68,7 +73,8 @@ const EMPTY: ShareSnapshot = {
 interface StateMessage<Type> {
   readonly type: Type;
   readonly id: SharePartitionId;
-  readonly state: ShareSnapshot;
+  /** Only the response to `read` has pages. */
+  readonly state: PagedState & ShareSnapshot;
 }
 
 /** Uses the format of the stored records. */
@@ -93,8 +99,24 @@ function messageCodec<Type>(types: readonly Type[]): FieldCodec<StateMessage<Typ
 }
 
 const writeCodec = messageCodec<Write>(WRITES);
-const readCodec = messageCodec<Read>(READS);
 type ReadMessage = StateMessage<Read>;
+const snapshotCodec = messageCodec<Read>(READS);
+const pagesCodec = trailing(listOf(byteString));
+const readCodec: FieldCodec<ReadMessage> = {
+  write: (writer, message) => {
+    const { pages = [] } = message.state;
+    snapshotCodec.write(writer, message);
+    if (pages.length > 0)
+      pagesCodec.write(
+        writer,
+        pages.map(({ bytes }) => bytes),
+      );
+  },
+  read: (reader) => {
+    const { type, id, state } = snapshotCodec.read(reader);
+    return { type, id, state: { ...state, pages: pagesCodec.read(reader)?.map(decodePage) } };
+  },
+};
 
 export class ShareStates {
   readonly #options: ShareStatesOptions;
@@ -160,7 +182,7 @@ export class ShareStates {
     return { ok: true, stateEpoch, leaderEpoch, startOffset, completeCount };
   }
 
-  /** The committed state. Retries until `pauses` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /** The committed state without its pages. Retries until `pauses` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
   async committed(
     id: SharePartitionId,
     pauses: Pauses,
@@ -172,20 +194,33 @@ export class ShareStates {
   }
 
   /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `pauses` is closed. */
-  async read(id: SharePartitionId, leaderEpoch: number, pauses: Pauses): Promise<ShareSnapshot | Failure> {
+  async read(
+    id: SharePartitionId,
+    leaderEpoch: number,
+    pauses: Pauses,
+  ): Promise<(PagedState & ShareSnapshot) | Failure> {
     const message: ReadMessage = { type: 'read', id, state: { ...EMPTY, leaderEpoch } };
     const answer = await call(this.#reads, message, pauses, Infinity);
     return isFailure(answer) ? answer : { ...answer.state, leaderEpoch };
   }
 
-  /** `state` is what the leader has read. Retries until `pauses` is closed. */
-  write(
+  /** `state` is what the leader has read. Retries until `pauses` is closed. After an error, a part of a large change may be stored. */
+  async write(
     id: SharePartitionId,
     state: ShareSnapshot,
     change: ShareStateChange,
     pauses: Pauses,
   ): Promise<Failure | undefined> {
-    return call(this.#writes, { type: 'write', id, state: { ...state, ...change } }, pauses, Infinity);
+    for (const part of partsOf(change)) {
+      const failed = await call(
+        this.#writes,
+        { type: 'write', id, state: { ...state, ...part } },
+        pauses,
+        Infinity,
+      );
+      if (failed !== undefined) return failed;
+    }
+    return undefined;
   }
 
   close(): void {

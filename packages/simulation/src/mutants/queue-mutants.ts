@@ -53,6 +53,13 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['share-state-too-large'],
   },
   {
+    name: 'a new leader ignores the pages of the stored state',
+    file: 'queue/dist/state/paged-state.js',
+    find: 'if (page.lastOffset < firstOffset)',
+    replace: 'if (true)',
+    expected: ['finished-record-delivered', 'record-locked-twice', 'delivery-not-counted'],
+  },
+  {
     name: 'the lock of a record does not expire',
     file: 'queue/dist/holds.js',
     find: 'this.#open(member, deadlineMs)',

@@ -100,6 +100,8 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
       commitTimeout: { ...usual.shares.commitTimeout, ms: 400 },
       // Shorter than a lock, so that no delivery is confirmed after its lock has expired.
       writeTimeoutMs: 500,
+      // So that the few records of a run need pages.
+      pageBatches: 4,
       settings: (image, groupId) => {
         const settings = usual.shares.settings(image, groupId);
         return groupId === STUCK_JOB_GROUP ? { ...settings, ...STUCK_JOB_LIMITS } : settings;

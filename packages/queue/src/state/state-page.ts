@@ -1,0 +1,135 @@
+// A page: some hundred neighboring batches of a large state, in a few bytes each. Offsets and times are stored as differences to the previous batch.
+// Pages stay in this form in memory. Malformed bytes throw `MalformedRecord`.
+
+import { FieldReader, FieldWriter, MalformedRecord, text } from '@tidemark/core';
+import { deathCauses, type StateBatch, type StoredHold, type StoredRecordState } from './share-state.ts';
+
+export interface StatePage {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly highestDeliveryCount: number;
+  /** Whether a batch has a `death`. */
+  readonly hasDeaths: boolean;
+  readonly bytes: Uint8Array;
+}
+
+/** A batch begins with the position of its state in this list, plus a flag for each optional field that follows its length. */
+const STATES: readonly StoredRecordState[] = ['available', 'acknowledged', 'archived'];
+const STATE_MASK = 3;
+const GAP = 4;
+const COUNT = 8;
+const HOLD = 16;
+/** Instead of `HOLD`: that of the last batch that had one. */
+const SAME_HOLD = 32;
+const DEATH = 64;
+const PRIORITY = 128;
+const MARKS = 256;
+const ALL_FLAGS = 511;
+
+const NO_HOLD: StoredHold = { timestampMs: 0, waitMs: 0, member: undefined };
+
+/** `batches` are in offset order, and at least one. */
+export function pageOf(batches: readonly StateBatch[]): StatePage {
+  const writer = new FieldWriter(4 * batches.length);
+  /** Each member is written once, and later by its position from 1. */
+  const members = new Map<string, number>();
+  let previous = NO_HOLD;
+  let next = 0;
+  for (const batch of batches) {
+    const { firstOffset, lastOffset, deliveryCount, hold, death, acknowledgedPriority, marks } = batch;
+    const flags =
+      STATES.indexOf(batch.state) |
+      (firstOffset > next ? GAP : 0) |
+      (deliveryCount > 0 ? COUNT : 0) |
+      (hold === undefined ? 0 : isSameHold(hold, previous) ? SAME_HOLD : HOLD) |
+      (death === undefined ? 0 : DEATH) |
+      (acknowledgedPriority === undefined ? 0 : PRIORITY) |
+      (marks === undefined ? 0 : MARKS);
+    writer.unsigned(flags);
+    writer.unsigned(lastOffset - firstOffset);
+    if (flags & GAP) writer.unsigned(firstOffset - next);
+    if (flags & COUNT) writer.unsigned(deliveryCount);
+    if (flags & HOLD) writeHold(writer, hold!, previous, members);
+    if (flags & DEATH) writer.unsigned(deathCauses.indexOf(death!));
+    if (flags & PRIORITY) writer.unsigned(acknowledgedPriority!);
+    if (flags & MARKS) writer.unsigned(marks!);
+    previous = hold ?? previous;
+    next = lastOffset + 1;
+  }
+  return summarized(batches, writer.finish());
+}
+
+/** Keeps no reference to the bytes. */
+export function decodePage(bytes: Uint8Array): StatePage {
+  const batches = batchesOf({ bytes });
+  if (batches.length === 0) throw new MalformedRecord('has an empty page');
+  return summarized(batches, Uint8Array.from(bytes));
+}
+
+export function batchesOf({ bytes }: Pick<StatePage, 'bytes'>): readonly StateBatch[] {
+  const reader = new FieldReader(bytes);
+  const batches: StateBatch[] = [];
+  const members: string[] = [];
+  let hold = NO_HOLD;
+  let next = 0;
+  while (reader.left > 0) {
+    const flags = reader.unsigned(ALL_FLAGS);
+    const state = STATES[flags & STATE_MASK];
+    if (state === undefined) throw new MalformedRecord(`has the unknown state ${flags & STATE_MASK}`);
+    const span = reader.unsigned();
+    const firstOffset = next + (flags & GAP ? reader.unsigned() : 0);
+    const deliveryCount = flags & COUNT ? reader.unsigned() : 0;
+    if (flags & HOLD) hold = readHold(reader, hold, members);
+    batches.push({
+      firstOffset,
+      lastOffset: firstOffset + span,
+      state,
+      deliveryCount,
+      hold: flags & (HOLD | SAME_HOLD) ? hold : undefined,
+      // A cause of a later version is still a reason for a dead letter.
+      death: flags & DEATH ? (deathCauses[reader.unsigned()] ?? 'rejected') : undefined,
+      acknowledgedPriority: flags & PRIORITY ? reader.unsigned() : undefined,
+      marks: flags & MARKS ? reader.unsigned() : undefined,
+    });
+    next = firstOffset + span + 1;
+  }
+  return batches;
+}
+
+function summarized(batches: readonly StateBatch[], bytes: Uint8Array): StatePage {
+  return {
+    firstOffset: batches[0]!.firstOffset,
+    lastOffset: batches.at(-1)!.lastOffset,
+    highestDeliveryCount: batches.reduce((highest, batch) => Math.max(highest, batch.deliveryCount), 0),
+    hasDeaths: batches.some(({ death }) => death !== undefined),
+    bytes,
+  };
+}
+
+const isSameHold = (one: StoredHold, other: StoredHold): boolean =>
+  one.timestampMs === other.timestampMs && one.waitMs === other.waitMs && one.member === other.member;
+
+function writeHold(
+  writer: FieldWriter,
+  { timestampMs, waitMs, member }: StoredHold,
+  previous: StoredHold,
+  members: Map<string, number>,
+): void {
+  writer.unsigned(zigzag(timestampMs - previous.timestampMs));
+  writer.unsigned(zigzag(waitMs - previous.waitMs));
+  writer.unsigned(member === undefined ? 0 : (members.get(member) ?? members.size + 1));
+  if (member === undefined || members.has(member)) return;
+  members.set(member, members.size + 1);
+  writer.text(member);
+}
+
+function readHold(reader: FieldReader, previous: StoredHold, members: string[]): StoredHold {
+  const timestampMs = previous.timestampMs + fromZigzag(reader.unsigned());
+  const waitMs = previous.waitMs + fromZigzag(reader.unsigned());
+  const position = reader.unsigned(members.length + 1);
+  if (position > members.length) members.push(text.read(reader));
+  return { timestampMs, waitMs, member: position === 0 ? undefined : members[position - 1] };
+}
+
+const zigzag = (value: number): number => (value < 0 ? -2 * value - 1 : 2 * value);
+const fromZigzag = (value: number): number => (value % 2 === 1 ? -(value + 1) / 2 : value / 2);
