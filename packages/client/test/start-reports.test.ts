@@ -13,18 +13,20 @@ class Scene {
   readonly clock = new TestClock(0);
   /** Acknowledgements, such as `start 3`. */
   readonly sent: string[] = [];
+  /** The number of records that each fetch has requested. */
+  readonly requested: number[] = [];
   readonly #responses: ((error?: TidemarkError) => void)[] = [];
   readonly #running = new Map<number, LockedRecords>();
   readonly fetcher: ShareFetcher<Uint8Array, Uint8Array>;
 
   /** The broker delivers a record for each rule. */
-  static async start(rules: readonly string[], forwardsJobs = false): Promise<Scene> {
-    const scene = new Scene(rules, forwardsJobs);
+  static async start(rules: readonly string[], forwardsJobs = false, config = {}): Promise<Scene> {
+    const scene = new Scene(rules, forwardsJobs, config);
     await quiet(3);
     return scene;
   }
 
-  private constructor(rules: readonly string[], forwardsJobs: boolean) {
+  private constructor(rules: readonly string[], forwardsJobs: boolean, config: object) {
     const acquired = rules.map((rule, at) => {
       return { firstOffset: at, lastOffset: at, deliveryCount: 1, start: `SHARE_START_RULE_${rule}` };
     });
@@ -32,7 +34,12 @@ class Scene {
     const responses = [{ lockDurationMs: 30_000, waitedMs: 0, results }];
     const parts = {
       metadata: { leader: () => ({ id: 1 }), topic: () => ({ id: 'id' }), onChange: () => () => undefined },
-      calls: { fetch: () => new Promise((resolve) => responses.splice(0).forEach(resolve)) },
+      calls: {
+        fetch: (_address: string, { maxRecords }: { maxRecords: number }) => {
+          this.requested.push(maxRecords);
+          return new Promise((resolve) => responses.splice(0).forEach(resolve));
+        },
+      },
       acknowledger: {
         send: ({ firstOffset }: LockedRecords, type: string) => {
           this.sent.push(`${type} ${firstOffset}`);
@@ -42,7 +49,7 @@ class Scene {
     } as unknown as Pick<Options, 'acknowledger' | 'calls' | 'metadata'>;
     this.fetcher = new ShareFetcher({
       ...parts,
-      settings: queueSettings({}, 'workers'),
+      settings: queueSettings(config, 'workers'),
       clock: this.clock,
       random: seededRandom(),
       deserializers: {} as Options['deserializers'],
@@ -105,6 +112,22 @@ describe('a queue consumer', () => {
     ]);
     scene.finish(0);
     expect(await scene.takeSuspect()).to.equal(1);
+  });
+
+  it('starts the next such suspect beside one that has run for a third of the lock time', async () => {
+    const scene = await Scene.start(['ALONE', 'ALONE']);
+    expect(await scene.takeSuspect()).to.equal(0);
+    scene.clock.advance(9_900);
+    expect(await scene.takeSuspect()).to.equal(undefined);
+    scene.clock.advance(200);
+    expect(await scene.takeSuspect()).to.equal(1);
+  });
+
+  it('fetches other jobs in place of suspects that wait for a running one', async () => {
+    const config = { 'max.poll.records': 4, 'share.acquire.mode': 'record_limit' };
+    const scene = await Scene.start(['CONFIRM', 'CONFIRM', 'CONFIRM', 'CONFIRM'], true, config);
+    expect(await scene.takeSuspect()).to.equal(0);
+    expect(scene.requested).to.deep.equal([4, 3]);
   });
 
   it('does not start a suspect whose lock is lost', async () => {

@@ -120,7 +120,8 @@ export class ShareFetcher<K, V> {
 
   get #recordCount(): number {
     let records = this.#starts.recordCount;
-    for (const { recordCount } of this.#deliveries) records += recordCount;
+    for (const { recordCount, start } of this.#deliveries)
+      if (!this.#starts.waitsForJob(start)) records += recordCount;
     return records;
   }
 
@@ -201,7 +202,7 @@ export class ShareFetcher<K, V> {
     let bytes = 0;
     for (const delivery of this.#deliveries) {
       if (delivery.brokerId !== id) continue;
-      if (!isExact) records += delivery.recordCount;
+      if (!isExact && !this.#starts.waitsForJob(delivery.start)) records += delivery.recordCount;
       bytes += delivery.sizeBytes;
     }
     if (records >= mostRecords || records * 2 > mostRecords || bytes * 2 > mostBytes) return undefined;

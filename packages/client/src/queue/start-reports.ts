@@ -32,6 +32,9 @@ const REPORT_MS = 100;
 /** How long a confirmed suspect waits for the application, which may have turned to something else, in ms. */
 const TAKE_MS = 100;
 
+/** A suspect that has run for this part of the lock time without a crash is taken to be a long job, and the next one starts beside it. */
+const ALONE_PART = 1 / 3;
+
 export class StartReports<K, V> {
   readonly #options: StartReportsOptions;
   readonly #reportTimer: DeadlineTimer;
@@ -40,6 +43,8 @@ export class StartReports<K, V> {
   #starting: Starting<K, V> | undefined;
   /** The last suspect that has to be processed without other such suspects. */
   #alone: LockedRecords | undefined;
+  /** When the next one may start beside it. */
+  #aloneUntilMs = Infinity;
   /** The group has a rate limit, in which a record counts from the report of its start. */
   isUrgent = false;
 
@@ -61,15 +66,18 @@ export class StartReports<K, V> {
 
   /** Whether records with this rule have to wait for another suspect. */
   isBlocked(rule: ShareStartRuleOutput): boolean {
-    return (
-      isSuspect(rule) && (this.#starting !== undefined || (this.#isAlone(rule) && this.#alone !== undefined))
-    );
+    return (isSuspect(rule) && this.#starting !== undefined) || this.waitsForJob(rule);
+  }
+
+  /** Whether records with this rule have to wait while another suspect runs. They must not take the place of other records meanwhile. */
+  waitsForJob(rule: ShareStartRuleOutput): boolean {
+    return this.#alone !== undefined && isSuspect(rule) && this.#isAlone(rule);
   }
 
   /** Returns the record if the application can have it at once. A suspect comes from `takeConfirmed` later. */
   begin(delivered: DeliveredRecord<K, V>, rule: ShareStartRuleOutput): DeliveredRecord<K, V> | undefined {
     if (isSuspect(rule)) {
-      if (this.#isAlone(rule)) this.#alone = delivered.locked;
+      if (this.#isAlone(rule)) [this.#alone, this.#aloneUntilMs] = [delivered.locked, Infinity];
       void this.#confirm(delivered);
       return undefined;
     }
@@ -86,6 +94,12 @@ export class StartReports<K, V> {
     const starting = this.#starting;
     if (starting?.isConfirmed !== true) return undefined;
     this.#starting = undefined;
+    const { locked } = starting.suspect;
+    // A forwarded suspect could wait behind the long one, and would count as started.
+    if (locked === this.#alone && !this.#options.forwardsJobs) {
+      this.#aloneUntilMs = this.#nowMs + ALONE_PART * locked.lockMs;
+      this.#timer.setAt(this.#aloneUntilMs);
+    }
     return starting.suspect;
   }
 
@@ -93,10 +107,11 @@ export class StartReports<K, V> {
   jobEnded(): void {
     const alone = this.#alone;
     if (alone === undefined) return;
-    if (alone.hasResult === true || alone.lockedUntilMs <= this.#nowMs) {
+    const untilMs = Math.min(alone.lockedUntilMs, this.#aloneUntilMs);
+    if (alone.hasResult === true || untilMs <= this.#nowMs) {
       this.#alone = undefined;
       this.#options.onNews();
-    } else this.#timer.setAt(alone.lockedUntilMs);
+    } else this.#timer.setAt(untilMs);
   }
 
   /** Reports the jobs that are running, and returns the suspect that the application has not got yet. */
