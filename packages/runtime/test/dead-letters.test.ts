@@ -1,5 +1,5 @@
 import { encodeUtf8, type TopicId, type TopicName } from '@tidemark/core';
-import { BatchBuilder, RecordCursor, type BuildOptions } from '@tidemark/record';
+import { BatchBuilder, readBatchHeader, RecordCursor, type BuildOptions } from '@tidemark/record';
 import { expect } from 'chai';
 import { at, codecs, from } from './replica-node.ts';
 import { ShareNode } from './share-node.ts';
@@ -42,6 +42,17 @@ describe('dead letters of share groups', () => {
     expect(await letters()).deep.equal(['b from t-0 at 1 #1', 'c from t-0 at 2 #1', 'a from t-0 at 0 #2']);
     expect(node.shares.status()).deep.equal({ available: 0, locked: 1, waiting: 0, blocked: 0, dead: 0 });
     expect([...node.shares.countsByGroup('droppedCount')]).empty;
+  });
+
+  it('of records that are not neighbors are written together', async () => {
+    await node.createTopic('dead');
+    const mixed = { firstOffset: 0, lastOffset: 3, types: ['reject', 'accept', 'reject', 'renew'] } as const;
+    await node.clock.settle(node.shares.acknowledge('g', 'x', at('t'), [mixed]));
+    await node.clock.advance(1_000);
+    expect(await letters()).deep.equal(['a from t-0 at 0 #1', 'c from t-0 at 2 #1']);
+    const [part] = (await node.clock.settle(node.poll([from('dead')], 0))).outcomes[0]!.parts;
+    expect(readBatchHeader(part!).lastOffset).equal(1);
+    expect(node.shares.status()).include({ locked: 1, dead: 0 });
   });
 
   it('have the headers of Kafka, the reason and the text of the member', async () => {

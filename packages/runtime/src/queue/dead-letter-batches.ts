@@ -46,11 +46,11 @@ const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> 
 };
 
 /**
- * Copies at least one record of `letter` from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
+ * Copies at least one record of `letters`, which are in offset order, from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
  * if it was deleted. The copies are views of its memory.
  */
 export function copyRecords(
-  letter: DeadLetter,
+  letters: readonly DeadLetter[],
   firstOffset: number,
   cursor: RecordCursor | undefined,
   origin: DeadLetterOrigin,
@@ -58,11 +58,11 @@ export function copyRecords(
 ): readonly RecordCopy[] {
   const copies: RecordCopy[] = [];
   let hasRecord = cursor?.next() === true;
-  for (
-    let offset = firstOffset, sizeBytes = 0;
-    offset <= letter.lastOffset && sizeBytes < maxBytes;
-    offset++
-  ) {
+  for (let at = 0, offset = firstOffset, sizeBytes = 0; sizeBytes < maxBytes; offset++) {
+    if (offset > letters[at]!.lastOffset) at += 1;
+    const letter = letters[at];
+    if (letter === undefined) break;
+    offset = Math.max(offset, letter.firstOffset);
     while (hasRecord && cursor!.offset < offset) hasRecord = cursor!.next();
     // The rest is in a later batch.
     if (!hasRecord && offset > firstOffset) break;

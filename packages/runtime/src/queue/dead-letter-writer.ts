@@ -66,11 +66,11 @@ export class DeadLetterWriter {
   }
 
   /**
-   * Makes one attempt for the first records of `letter` from `firstOffset` on. Returns at least one result. A batch is rejected only for a single
+   * Makes one attempt for the first records of `letters`, which are in offset order, from `firstOffset` in the first one on. Returns at least one result. A batch is rejected only for a single
    * record. An outcome that concerns the other records, too, is the last one.
    */
   async write(
-    letter: DeadLetter,
+    letters: readonly DeadLetter[],
     firstOffset: number,
     origin: DeadLetterOrigin,
     topic: TopicName,
@@ -82,7 +82,7 @@ export class DeadLetterWriter {
     if (isFailure(destination)) return first({ type: 'rejected', scope: 'destination', error: destination });
     const blocked = this.#options.producer.check(destination);
     if (blocked !== undefined) return first(blocked);
-    const source = await this.#read(letter, firstOffset, origin);
+    const source = await this.#read(letters, firstOffset, origin);
     if (!isFailure(source)) return this.#write(destination, source, source.copies);
     if (UNREADABLE.has(source.error)) return first({ type: 'rejected', scope: 'batch', error: source });
     return first({ type: 'retriable', error: source });
@@ -104,7 +104,11 @@ export class DeadLetterWriter {
     return { topicId: topic.id, partition: index, owner: chosen?.owner, source: partition.topic };
   }
 
-  async #read(letter: DeadLetter, firstOffset: number, origin: DeadLetterOrigin): Promise<Source | Failure> {
+  async #read(
+    letters: readonly DeadLetter[],
+    firstOffset: number,
+    origin: DeadLetterOrigin,
+  ): Promise<Source | Failure> {
     const { codecs } = this.#options;
     const read = await readPartition(origin.partition, {
       offset: firstOffset as Offset,
@@ -119,14 +123,14 @@ export class DeadLetterWriter {
       if (read.highWatermark <= firstOffset)
         return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
       return {
-        copies: copyRecords(letter, firstOffset, undefined, origin, BATCH_BYTES),
+        copies: copyRecords(letters, firstOffset, undefined, origin, BATCH_BYTES),
         compression: 'none',
         sizeBytes: 0,
       };
     }
     const cursor = new RecordCursor({ codecs });
     cursor.load(part, firstOffset);
-    const copies = copyRecords(letter, firstOffset, cursor, origin, BATCH_BYTES);
+    const copies = copyRecords(letters, firstOffset, cursor, origin, BATCH_BYTES);
     const { compression, sizeBytes } = readBatchHeader(part);
     return cursor.failure ?? { copies, compression, sizeBytes };
   }

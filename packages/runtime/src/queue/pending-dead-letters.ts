@@ -34,6 +34,8 @@ export interface PausedDeadLetters {
   readonly error: Failure;
 }
 
+/** Dead letters of the same batch of the log are written together, up to this number. */
+const MAX_LETTERS = 500;
 const RETRY = { firstMs: 50, maxMs: 2_000 };
 const RETRY_REJECTED = { firstMs: 1_000, maxMs: 5_000 };
 /** Many or large rejected dead letters wait longer: this many times as long as their attempts took, up to `MAX_REJECTED_WAIT_MS`. */
@@ -89,30 +91,41 @@ export class PendingDeadLetters {
       if (letters.length === 0) break;
       // Another leader must not deliver these records again.
       if (added.length > 0) while (!this.#isClosed() && (await stored()) !== undefined);
-      for (const letter of letters) await this.#write(letter);
+      await this.#write([...letters].sort((one, other) => one.firstOffset - other.firstOffset));
       void stored();
     }
     if (this.#rejected.length === 0) [this.#rejection, this.#rounds] = [undefined, 0];
     this.#isRunning = false;
   }
 
-  async #write(letter: DeadLetter): Promise<void> {
+  /** `letters` are in offset order. The records between them may be dead, too, but are not written. */
+  async #write(letters: readonly DeadLetter[]): Promise<void> {
     const { records, origin, writer, pauses, clock } = this.#options;
     let pause = new RetryPause(pauses, RETRY);
-    // Records before the start offset were deleted in the meantime.
-    for (let next = letter.firstOffset; (next = Math.max(next, records.startOffset)) <= letter.lastOffset;) {
-      if (pauses.isClosed) break;
+    for (let at = 0, next = 0; at < letters.length && !pauses.isClosed;) {
+      const first = letters[at]!;
+      // Records before the start offset were deleted in the meantime.
+      next = Math.max(next, first.firstOffset, records.startOffset);
       const topic = this.#options.topic();
-      if (topic === undefined) {
-        records.dropDeadLetters(next, letter.lastOffset);
-        break;
+      if (topic === undefined) records.dropDeadLetters(next, first.lastOffset);
+      if (topic === undefined || next > first.lastOffset) {
+        at += 1;
+        continue;
       }
+      const tried = letters.slice(at, at + MAX_LETTERS);
       const startedMs = clock.monotonicMs();
       let unwritten: Unwritten | undefined;
       let hasRejection = false;
-      for (const { lastOffset, outcome } of await writer.write(letter, next, origin, topic)) {
-        if (outcome.type === 'written') records.deadLettersStored(next, lastOffset);
-        else if (outcome.type === 'rejected' && outcome.scope === 'batch') {
+      for (const { lastOffset, outcome } of await writer.write(tried, next, origin, topic)) {
+        const concerned = within(tried, next, lastOffset);
+        if (outcome.type === 'written') {
+          for (const each of concerned)
+            records.deadLettersStored(
+              Math.max(next, each.firstOffset),
+              Math.min(lastOffset, each.lastOffset),
+            );
+        } else if (outcome.type === 'rejected' && outcome.scope === 'batch') {
+          const letter = concerned.at(-1)!;
           this.#setAside(letter, lastOffset, outcome.error);
           hasRejection = true;
         } else {
@@ -180,3 +193,7 @@ export class PendingDeadLetters {
     return this.#options.pauses.isClosed;
   }
 }
+
+/** The dead letters with records from `first` to `last`. */
+const within = (letters: readonly DeadLetter[], first: number, last: number): readonly DeadLetter[] =>
+  letters.filter(({ firstOffset, lastOffset }) => firstOffset <= last && first <= lastOffset);
