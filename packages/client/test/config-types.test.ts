@@ -1,5 +1,5 @@
 // The types of settings. The compiler checks this file (`make verify`): an `@ts-expect-error` fails when its error disappears.
-import { Admin, Consumer, Producer } from '@tidemark/client';
+import { Admin, Consumer, Producer, QueueConsumer, Requester } from '@tidemark/client';
 import type {
   ConfigOptions,
   ConsumerConfigOptions,
@@ -88,5 +88,17 @@ describe('types of client settings', () => {
     expect(hint).to.contain('brokers');
     // @ts-expect-error -- brokers are missing
     expect(() => new Admin({})).to.throw('add at least one host:port');
+  });
+
+  it('reject properties that no client has, but allow one object for several clients', () => {
+    const shared = { brokers, groupId: 'billing', topics: ['orders'], traceHeaders: false, retry: undefined };
+    for (const Client of [Admin, Consumer, Producer, QueueConsumer, Requester] as (new (
+      options: typeof shared,
+    ) => object)[]) {
+      const withProperty = (name: string) => () => new Client({ ...shared, [name]: true });
+      expect(() => new Client(shared)).not.to.throw();
+      expect(withProperty('transactionalId')).to.throw("use config: { 'transactional.id': ... }");
+      expect(withProperty('groupID')).to.throw('unknown property "groupID"; did you mean groupId?');
+    }
   });
 });

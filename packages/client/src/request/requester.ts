@@ -9,6 +9,7 @@ import { newMemberId } from '../group/member-identity.ts';
 import { Producer, type ProducerOptions } from '../producer/producer.ts';
 import { recordHeaders, type ProducerRecord } from '../producer/producer-record.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
+import { requireClientProperties } from '../settings/client-properties.ts';
 import { sharedOptions, clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { CORRELATION_ID, requestHeaders } from './request-headers.ts';
@@ -56,6 +57,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   /** Does not connect yet. Throws INVALID_CONFIG. */
   constructor(options: RequesterOptions<K, V, R>) {
+    requireClientProperties(options);
     const { replyTopic = 'replies', replyDeserializer, keySerializer, valueSerializer } = options;
     const shared = sharedOptions(options);
     this.#options = options;

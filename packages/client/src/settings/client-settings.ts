@@ -7,7 +7,7 @@ import { channelIdentity } from '../connection/channel-identity.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { Connections } from '../connection/connections.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
-import { refuseMisplaced } from './misplaced-settings.ts';
+import { requireClientProperties } from './client-properties.ts';
 import type { MisplacedSettings } from './misplaced-settings.ts';
 import { requireItems } from './option-lists.ts';
 import { grpcTransport } from '../connection/transport.ts';
@@ -61,7 +61,7 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
 }
 
 export function wire(options: ClientOptions): Wiring {
-  refuseMisplaced(options);
+  requireClientProperties(options);
   requireItems('brokers', options.brokers, 'host:port');
   const bootstrap = options.brokers.map(checkedAddress);
   const clock = clockOf(options);
