@@ -17,6 +17,7 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
+import type { RecordHeader } from '@tidemark/record';
 import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from './calls/index.ts';
 import { requestKinds } from './leader-requests.ts';
 import { defaultPeerRequestLimits } from './peer-requests.ts';
@@ -33,6 +34,8 @@ export interface InternalProducerOptions extends CallContext {
 export interface OwnerPolicy {
   /** Returns undefined if the operation is allowed. */
   authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
+  /** Returns undefined unless the header names a topic for replies that the owner may not use. */
+  authorizeHeader(owner: Owner, header: RecordHeader): Failure | undefined;
   /** The time until `producer_byte_rate` allows the next write, in ms. */
   throttleMs(owner: Owner): number;
   charge(owner: Owner, bytes: number): void;
@@ -135,6 +138,11 @@ export class InternalProducer {
   /** The error with which Produce would reject the batch. See `InternalWrite.addedBytes`. */
   validate(topic: TopicName, batch: Uint8Array, addedBytes = 0): Failure | undefined {
     return checkProducible(topic) ?? this.#options.replicas.validate(topic, batch, addedBytes);
+  }
+
+  /** The error with which Produce would reject these headers of the owner. Call `check` first. */
+  authorizeHeaders(owner: Owner, headers: readonly RecordHeader[]): Failure | undefined {
+    return headers.map((header) => this.#policy?.authorizeHeader(owner, header)).find(isFailure);
   }
 
   /** For batches with records of several owners. Call `check` for each of them first. */

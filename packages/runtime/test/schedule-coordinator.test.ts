@@ -30,6 +30,7 @@ class ScheduleNode extends ReplicaNode {
       onPaused: () => undefined,
       producer: {
         check: () => undefined,
+        authorizeHeaders: () => undefined,
         validate: () => undefined,
         charge: () => undefined,
         write: async ({ batch: read }) => {

@@ -6,6 +6,7 @@ import type { OwnerPolicy } from '@tidemark/runtime';
 import type { NodeContext } from '../node.ts';
 import type { Caller } from './caller.ts';
 import { refusalText } from './refusal-text.ts';
+import { replyDenial } from './reply-permission.ts';
 
 function hasPassword({ image }: NodeContext['metadata'], principal: string): boolean {
   const user = principal.replace(/^User:/, '');
@@ -24,9 +25,10 @@ export function ownerOf(
 
 export const ownerPolicy = ({
   authorizer,
+  config,
   metadata,
   quotas,
-}: Pick<NodeContext, 'authorizer' | 'metadata' | 'quotas'>): OwnerPolicy => ({
+}: Pick<NodeContext, 'authorizer' | 'config' | 'metadata' | 'quotas'>): OwnerPolicy => ({
   authorize: (owner, operation, topic) => {
     if (owner.hadPassword === true && !hasPassword(metadata, owner.principal)) {
       return failure('TOPIC_AUTHORIZATION_FAILED', `${owner.principal} was deleted`);
@@ -34,6 +36,10 @@ export const ownerPolicy = ({
     return authorizer.allows(owner, operation, 'topic', topic)
       ? undefined
       : failure('TOPIC_AUTHORIZATION_FAILED', refusalText(owner, operation, 'topic', topic));
+  },
+  authorizeHeader: (owner, header) => {
+    const text = replyDenial({ authorizer, config }, owner, header);
+    return text === undefined ? undefined : failure('TOPIC_AUTHORIZATION_FAILED', `The record ${text}`);
   },
   throttleMs: (owner) => quotas.of(owner).waitMs('producer_byte_rate'),
   charge: (owner, bytes) => void quotas.of(owner).use('producer_byte_rate', bytes),

@@ -2,7 +2,7 @@
 // topic when the request is written: the requester must be allowed to write there itself, or to read a topic that is meant for replies.
 
 import { decodeUtf8, encodeUtf8, REPLY_TOPIC_HEADER } from '@tidemark/core';
-import type { HeaderRule } from '@tidemark/record';
+import type { HeaderRule, RecordHeader } from '@tidemark/record';
 import type { NodeContext } from '../node.ts';
 import { openToAll } from './authorizer.ts';
 import type { Caller } from './caller.ts';
@@ -12,27 +12,38 @@ const KEY = encodeUtf8(REPLY_TOPIC_HEADER);
 
 /** Undefined without an authorizer. */
 export function replyPermission(
-  { authorizer, config, metrics }: Pick<NodeContext, 'authorizer' | 'config' | 'metrics'>,
+  context: Pick<NodeContext, 'authorizer' | 'config' | 'metrics'>,
   caller: Caller,
 ): HeaderRule | undefined {
-  if (authorizer === openToAll) return undefined;
-  const keywords = config.get('reply.topic.keywords');
+  if (context.authorizer === openToAll) return undefined;
   return {
     keyPrefix: KEY,
-    check: ({ key, value }) => {
-      if (key !== REPLY_TOPIC_HEADER || value === null || value.length === 0) return undefined;
-      const topic = decodeUtf8(value);
-      const name = topic.toLowerCase();
-      const isForReplies = keywords.some((keyword) => name.includes(keyword.toLowerCase()));
-      if (isForReplies && authorizer.allows(caller, 'read', 'topic', topic)) return undefined;
-      if (authorizer.allows(caller, 'write', 'topic', topic)) return undefined;
-      metrics.security.refusedCall('denied');
-      const denied = refusalText(caller, isForReplies ? 'read' : 'write', 'topic', topic);
-      const remedy = isForReplies
-        ? ''
-        : ` Permission to read is enough for a topic whose name contains one of reply.topic.keywords (${keywords.join(', ')}).`;
-      const text = `names a topic for replies in the header ${key}, but ${denied}.${remedy}`;
+    check: (header) => {
+      const text = replyDenial(context, caller, header);
+      if (text === undefined) return undefined;
+      context.metrics.security.refusedCall('denied');
       return { error: 'TOPIC_AUTHORIZATION_FAILED', text };
     },
   };
+}
+
+/** Why the requester may not use this header, as the rest of a sentence about its record. Undefined if it may. */
+export function replyDenial(
+  { authorizer, config }: Pick<NodeContext, 'authorizer' | 'config'>,
+  requester: Caller,
+  { key, value }: RecordHeader,
+): string | undefined {
+  if (key !== REPLY_TOPIC_HEADER || value === null || value.length === 0) return undefined;
+  const keywords = config.get('reply.topic.keywords');
+  const topic = decodeUtf8(value);
+  // Only whole words at either end: a topic such as `auto-reply-rules` holds data.
+  const words = topic.split(/[-._]|(?<=[a-z\d])(?=[A-Z])/).map((word) => word.toLowerCase());
+  const isForReplies = keywords.some((keyword) => [words[0], words.at(-1)].includes(keyword.toLowerCase()));
+  if (isForReplies && authorizer.allows(requester, 'read', 'topic', topic)) return undefined;
+  if (authorizer.allows(requester, 'write', 'topic', topic)) return undefined;
+  const denied = refusalText(requester, isForReplies ? 'read' : 'write', 'topic', topic);
+  const remedy = isForReplies
+    ? ''
+    : ` Permission to read is enough for a topic whose first or last word is one of reply.topic.keywords (${keywords.join(', ')}).`;
+  return `names a topic for replies in the header ${key}, but ${denied}.${remedy}`;
 }

@@ -36,7 +36,7 @@ import type { RecurringAdmission } from './recurring-admission.ts';
 export interface CoordinatedSchedulesParts {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'validate' | 'write'>;
+  readonly producer: Pick<InternalProducer, 'authorizeHeaders' | 'charge' | 'check' | 'validate' | 'write'>;
   readonly admission: RecurringAdmission;
   /** Memory for deliveries of all partitions. */
   readonly budget: Pick<ByteBudget, 'giveBack' | 'take'>;

@@ -31,6 +31,7 @@ describe('the reply topic of a request', () => {
       await topicFor(scene, 'inbox', 'write');
       await topicFor(scene, 'annReplies', 'read');
       await topicFor(scene, 'bob-replies', 'describe');
+      for (const name of ['survey-responses', 'auto-reply-rules']) await topicFor(scene, name, 'read');
       const producer = new Producer({ ...scene.main.options, config: { 'compression.type': 'gzip' } });
       const headersFor = (topics: readonly string[]) =>
         topics.map((value) => ({ key: 'kafka_replyTopic', value }));
@@ -40,6 +41,8 @@ describe('the reply topic of a request', () => {
       expect(await send('inbox', 'payments')).to.contain('may not write to topic payments');
       expect(await send('payments', 'inbox')).to.contain('may not write to topic payments');
       expect(await send('bob-replies')).to.contain('may not read topic bob-replies');
+      expect(await send('survey-responses')).to.contain('may not write');
+      expect(await send('auto-reply-rules')).to.contain('may not write');
       await send('inbox');
       await send('annReplies');
       expect(await scene.values('jobs')).to.deep.equal(['inbox', 'annReplies']);
@@ -53,6 +56,29 @@ describe('the reply topic of a request', () => {
       expect(await failureOf(scene.admin.schedules.putRecurring(recurring))).to.contain(
         'may not write to topic payments',
       );
+    }));
+
+  it('of a recurring record must stay usable for its owner', () =>
+    ClientScene.run(async (scene) => {
+      await scene.admin.createTopic({ name: 'jobs' });
+      await scene.admin.createTopic({ name: 'inbox' });
+      const at = { topic: 'jobs', partition: 0 };
+      const headers = { kafka_replyTopic: 'inbox' };
+      await scene.admin.schedules.putRecurring({
+        ...at,
+        name: 'ping',
+        cron: '* * * * * ?',
+        value: 'ping',
+        headers,
+      });
+      await scene.admin.deleteTopic('inbox');
+      await topicFor(scene, 'inbox', 'describe');
+      await scene.main.pause(2_000);
+      const { length } = await scene.values('jobs');
+      await scene.main.pause(3_000);
+      expect(await scene.values('jobs')).to.have.length(length);
+      const [record] = await scene.admin.schedules.listRecurring(at);
+      expect(record?.pauseReason).to.contain('may not write to topic inbox');
     }));
 
   it('must be readable before the request is sent', () =>
