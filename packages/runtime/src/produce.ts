@@ -75,6 +75,7 @@ export interface ProducedSchedules {
     first: ValidatedBatch,
     count: number,
     mayWait: boolean,
+    owner: string | undefined,
   ): Failure | Promise<void> | undefined;
   /** Called right after scheduled records were appended. Not for a repeated batch. The write may still fail. */
   appended(partition: Partition, range: AppendedRange, count: number): void;
@@ -199,6 +200,7 @@ export class ProducePath {
       valid.batches[0]!,
       produced.scheduledCount ?? 0,
       mayWait,
+      owner,
     );
     if (admitted instanceof Promise) {
       return admitted.then(() => this.#attempt(request, production, this.#clock.wallMs(), false));

@@ -19,7 +19,7 @@ import {
   type Schedules,
 } from '@tidemark/runtime';
 import { expect } from 'chai';
-import { batch, codecs, ReplicaNode } from './replica-node.ts';
+import { at, batch, codecs, ReplicaNode } from './replica-node.ts';
 
 const LIMIT = 3;
 const UNAVAILABLE = failure('COORDINATOR_NOT_AVAILABLE', '__schedules-0 has no leader');
@@ -31,20 +31,27 @@ class ForwardingNode extends ReplicaNode {
   waiting: number[] = [];
   creationError: Failure | undefined;
   coordinatorError: Failure | undefined;
+  readonly #owners: string[] = [];
   #accepted = { leaderEpoch: -1, offset: -1 };
 
   protected override beforeStart(): void {
-    const ask = async (_call: string, { records }: CallRequest<'accept'>): Promise<unknown> => {
+    const ask = async (_call: string, { records, owners = [] }: CallRequest<'accept'>): Promise<unknown> => {
       await new Promise<void>((resolve) => void this.clock.setTimer(5, resolve));
       if (this.coordinatorError !== undefined) return this.coordinatorError;
       this.waiting.push(...records.map(({ offset }) => offset));
       this.#accepted = records.at(-1)?.source ?? this.#accepted;
-      return { accepted: this.#accepted, waitingCount: this.waiting.length };
+      this.#owners.push(...owners.filter((owner) => owner !== undefined));
+      const ownerCounts = this.#owners.map((owner) => ({
+        owner,
+        count: this.#owners.filter((each) => each === owner).length,
+      }));
+      return { accepted: this.#accepted, waitingCount: this.waiting.length, ownerCounts };
     };
     this.forwarder = new ScheduleForwarder({
       clock: this.clock,
       codecs,
       maxWaitingRecords: LIMIT,
+      maxOwnedRecords: 1,
       schedules: { ask: ask as Schedules['ask'], ensureTopic: () => Promise.resolve(this.creationError) },
       onError: () => undefined,
       onFatal: (cause) => {
@@ -92,6 +99,24 @@ describe('a scheduled record', () => {
     expect(await send(records('S'))).to.equal('POLICY_VIOLATION');
     node.waiting.shift();
     expect(await send(records('S'))).to.equal(4);
+  });
+
+  it('is rejected at the limit of its user, which leaves room for others', async () => {
+    node.change({ type: 'featureLevel', feature: 'metadata.version', level: 2 });
+    const sendAs = async (principal: string): Promise<string | undefined> => {
+      const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: records('S') }];
+      const { outcomes } = node.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions, principal });
+      const [outcome] = await node.clock.settle(Promise.resolve(outcomes));
+      await node.clock.advance(100);
+      return outcome!.failure?.message;
+    };
+    expect(await sendAs('User:ann')).to.equal(undefined);
+    expect(await sendAs('User:ann')).to.match(/1 scheduled records of User:ann wait for t-0.*per.user is 1/);
+    expect([await sendAs('User:ANONYMOUS'), await sendAs('User:ANONYMOUS')]).to.deep.equal([
+      undefined,
+      undefined,
+    ]);
+    expect(await sendAs('User:bob')).to.contain('per.partition is 3');
   });
 
   it('is not rejected if its producer repeats it', async () => {

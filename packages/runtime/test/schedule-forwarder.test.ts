@@ -31,6 +31,7 @@ describe('sending scheduled records to __schedules', () => {
       clock: node.clock,
       codecs,
       maxWaitingRecords: 1_000,
+      maxOwnedRecords: 1_000,
       schedules: {
         ask: ((call: unknown, request: Request) => ask(call, request)) as Schedules['ask'],
         ensureTopic: () => Promise.resolve(undefined),

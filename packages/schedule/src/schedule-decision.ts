@@ -143,7 +143,10 @@ function accept(
     accepted = source;
     records.push({ type: 'waiting', destination, offset, source, dueMs, payload, owner });
   }
-  return { records, response: { ok: true, accepted, waitingCount: waiting.size + records.length } };
+  const response = { ok: true, accepted, waitingCount: waiting.size + records.length } as const;
+  if (request.records.length > 0 || waiting.sizeByOwner.size === 0) return { records, response };
+  const ownerCounts = [...waiting.sizeByOwner].map(([owner, count]) => ({ owner, count }));
+  return { records, response: { ...response, ownerCounts } };
 }
 
 function cancel(

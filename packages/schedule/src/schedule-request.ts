@@ -84,7 +84,13 @@ export type MissingResult = 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING';
 
 interface Responses {
   readonly useProducer: { readonly ok: true };
-  readonly accept: { readonly ok: true; readonly accepted: SourcePosition; readonly waitingCount: number };
+  readonly accept: {
+    readonly ok: true;
+    readonly accepted: SourcePosition;
+    readonly waitingCount: number;
+    /** The same by principal. Only for a request without records, and if any record has an owner. */
+    readonly ownerCounts?: readonly { readonly owner: string; readonly count: number }[];
+  };
   readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | MissingResult };
   readonly reschedule: {
     readonly ok: true;

@@ -31,6 +31,7 @@ export class WaitingRecords {
   #sizes = new Uint32Array(FIRST_CAPACITY);
   #owners = new Uint32Array(FIRST_CAPACITY);
   #principals = new PrincipalIds();
+  readonly #sizeByOwner = new Map<string, number>();
   #slotCount = 0;
   #size = 0;
   /**
@@ -46,6 +47,11 @@ export class WaitingRecords {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** By principal. Records without an owner are left out. */
+  get sizeByOwner(): ReadonlyMap<string, number> {
+    return this.#sizeByOwner;
   }
 
   /** Infinity if there are no records. */
@@ -64,7 +70,8 @@ export class WaitingRecords {
     const known = this.#find(record.offset);
     const replaced = this.get(record.offset);
     const slot = known < 0 ? this.#newSlot(record.offset) : known;
-    if (replaced === undefined) this.#size += 1;
+    if (replaced !== undefined) this.#count(replaced, -1);
+    this.#count(record, 1);
     this.#dueMs[slot] = record.dueMs;
     this.#storedAt[slot] = record.storedAt;
     this.#sizes[slot] = record.sizeBytes + 1;
@@ -80,7 +87,7 @@ export class WaitingRecords {
     const removed = this.get(offset);
     if (removed === undefined) return undefined;
     this.#sizes[this.#find(offset)] = 0;
-    this.#size -= 1;
+    this.#count(removed, -1);
     return removed;
   }
 
@@ -112,6 +119,14 @@ export class WaitingRecords {
   /** Frees the slots of removed records if they are more than half of all. */
   shrink(): void {
     if (this.#slotCount - this.#size >= Math.max(MIN_REMOVED, this.#size)) this.#rebuild();
+  }
+
+  #count({ owner }: WaitingRecord, change: 1 | -1): void {
+    this.#size += change;
+    if (owner === undefined) return;
+    const size = (this.#sizeByOwner.get(owner) ?? 0) + change;
+    if (size === 0) this.#sizeByOwner.delete(owner);
+    else this.#sizeByOwner.set(owner, size);
   }
 
   get #sortedCount(): number {

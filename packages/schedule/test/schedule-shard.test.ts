@@ -75,6 +75,20 @@ describe('scheduled records', () => {
     expect(accept()).to.include({ waitingCount: 1 });
   });
 
+  it('are counted for each owner', () => {
+    const schedules = new Schedules();
+    schedules.accept(
+      ...['ann', 'ann', 'ann', 'bob'].map((owner, at) => ({
+        ...record(at + 1, at % 3 === 0 ? 10 : 50),
+        owner,
+      })),
+    );
+    schedules.pass(10);
+    expect(schedules.ask({ type: 'accept', destination: orders, records: [] })).to.deep.include({
+      ownerCounts: [{ owner: 'ann', count: 2 }],
+    });
+  });
+
   describe('can be cancelled', () => {
     it('until their delivery begins', () => {
       const schedules = new Schedules();

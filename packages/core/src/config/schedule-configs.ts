@@ -29,6 +29,11 @@ export const scheduleSpecs = {
     min: 0,
     doc: 'How many recurring records one user can own in each partition of `__schedules`. Further ones are rejected with POLICY_VIOLATION. A partition of a topic has at most 1000, so a lower value keeps one user from taking them all.',
   }),
+  'schedules.max.records.per.user': int(5_000_000, {
+    own: true,
+    min: 0,
+    doc: 'How many scheduled records of one authenticated user can wait for a partition. Keep it below `schedules.max.records.per.partition`, so that one user cannot keep others from scheduling records. Produce requests that would exceed the limit are rejected with POLICY_VIOLATION.',
+  }),
   'schedules.topic.segment.bytes': int(100 * MIB, {
     own: true,
     min: MIB,

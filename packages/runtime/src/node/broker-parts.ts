@@ -307,6 +307,7 @@ export function scheduleParts(
     clock,
     codecs,
     maxWaitingRecords,
+    maxOwnedRecords: config.get('schedules.max.records.per.user'),
     schedules,
     onError,
     onFatal,

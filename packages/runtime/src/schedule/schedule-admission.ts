@@ -1,10 +1,10 @@
 // Decides during one leadership whether a partition accepts more scheduled records. A record that is acknowledged must be delivered, so this is
-// the only place that rejects one: if `__schedules` cannot be created, or at `schedules.max.records.per.partition`.
+// the only place that rejects one: if `__schedules` cannot be created, or at the limit of the partition or of the user.
 //
 // Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only for the first request, and when
 // that bound reaches the limit. If the coordinator is unavailable, records are accepted up to the limit, and wait in the log.
 
-import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
+import { ANONYMOUS, failure, isFailure, partitionName, type Failure } from '@tidemark/core';
 import type { ValidatedBatch } from '@tidemark/record';
 import type { Partition } from '../partition.ts';
 import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
@@ -13,6 +13,14 @@ import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
 const COUNT_TIMEOUT_MS = 500;
 const CREATE_TIMEOUT_MS = 10_000;
 
+/** The number of waiting records to which a setting applies, as of the last count. */
+interface Usage {
+  readonly waiting: number;
+  readonly limit: number;
+  /** Undefined for the limit of the partition. */
+  readonly owner: string | undefined;
+}
+
 export class ScheduleAdmission {
   readonly #partition: Partition;
   readonly #options: ScheduleForwarderOptions;
@@ -20,7 +28,9 @@ export class ScheduleAdmission {
   #appended = 0;
   #forwarded = 0;
   /** The last count: `waiting` includes at least the first `forwarded` appended records. */
-  #counted: { readonly waiting: number; readonly forwarded: number } | undefined;
+  #counted:
+    | { readonly waiting: number; readonly forwarded: number; readonly byOwner?: ReadonlyMap<string, number> }
+    | undefined;
   /** Why the last count has failed. */
   #error: Failure | undefined;
   #counting: Promise<void> | undefined;
@@ -42,16 +52,22 @@ export class ScheduleAdmission {
   }
 
   /** See `ProducedSchedules.admit`. */
-  admit(first: ValidatedBatch, count: number, mayWait: boolean): Failure | Promise<void> | undefined {
+  admit(
+    first: ValidatedBatch,
+    count: number,
+    mayWait: boolean,
+    owner: string | undefined,
+  ): Failure | Promise<void> | undefined {
     // Keeps the order of a producer's requests, also of those without scheduled records.
     if (mayWait && this.#delayed.has(first.producerId)) return this.#counting;
     // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
     if (count === 0 || this.#partition.log.isDuplicate(first)) return undefined;
-    const { maxWaitingRecords } = this.#options;
     const counted = this.#counted;
-    const bound = counted === undefined ? Infinity : counted.waiting + this.#appended - counted.forwarded;
-    if (bound + count <= maxWaitingRecords) return undefined;
-    if (!mayWait) return this.#rejection(count);
+    const usage = this.#tightestUsage(owner);
+    // All records since the count may belong to this owner.
+    const bound = counted === undefined ? Infinity : usage.waiting + this.#appended - counted.forwarded;
+    if (bound + count <= usage.limit) return undefined;
+    if (!mayWait) return this.#rejection(count, usage);
     this.#delayed.add(first.producerId);
     if (this.#counting === undefined) {
       this.#counting = this.#count();
@@ -65,8 +81,18 @@ export class ScheduleAdmission {
     return this.#counting;
   }
 
-  #rejection(count: number): Failure {
-    const { maxWaitingRecords } = this.#options;
+  /** Clients without authentication share one principal, so only the limit of the partition applies to them. */
+  #tightestUsage(owner: string | undefined): Usage {
+    const { maxWaitingRecords, maxOwnedRecords } = this.#options;
+    const all = { waiting: this.#counted?.waiting ?? 0, limit: maxWaitingRecords, owner: undefined };
+    if (owner === undefined || owner === ANONYMOUS) return all;
+    const waiting = this.#counted?.byOwner?.get(owner) ?? 0;
+    return maxOwnedRecords - waiting < all.limit - all.waiting
+      ? { waiting, limit: maxOwnedRecords, owner }
+      : all;
+  }
+
+  #rejection(count: number, usage: Usage): Failure {
     const name = partitionName(this.#partition.topic, this.#partition.index);
     const [counted, error] = [this.#counted, this.#error];
     if (counted === undefined) {
@@ -75,9 +101,10 @@ export class ScheduleAdmission {
       const produceError = code === 'POLICY_VIOLATION' ? code : 'NOT_ENOUGH_REPLICAS';
       return failure(produceError, `scheduled records cannot be stored: ${message}`);
     }
-    const limit = `schedules.max.records.per.partition is ${maxWaitingRecords}`;
-    if (error === undefined && counted.waiting + count > maxWaitingRecords) {
-      const message = `${counted.waiting} scheduled records wait for ${name}, the request has ${count} more, and ${limit}: cancel some, wait for their delivery, or raise the limit`;
+    const limit = `schedules.max.records.per.${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;
+    if (error === undefined && usage.waiting + count > usage.limit) {
+      const whose = usage.owner === undefined ? '' : ` of ${usage.owner}`;
+      const message = `${usage.waiting} scheduled records${whose} wait for ${name}, the request has ${count} more, and ${limit}: cancel some, wait for their delivery, or raise the limit`;
       return failure('POLICY_VIOLATION', message);
     }
     const why = error?.message ?? 'some are not in __schedules yet';
@@ -100,6 +127,9 @@ export class ScheduleAdmission {
     if (isFailure(response)) {
       this.#error = response;
       this.#counted ??= { waiting: 0, forwarded: 0 };
-    } else this.#counted = { waiting: response.waitingCount, forwarded };
+      return;
+    }
+    const byOwner = new Map(response.ownerCounts?.map(({ owner, count }) => [owner, count]));
+    this.#counted = { waiting: response.waitingCount, forwarded, byOwner };
   }
 }

@@ -24,6 +24,8 @@ export interface ScheduleForwarderOptions {
   readonly codecs: Codecs;
   /** `schedules.max.records.per.partition` */
   readonly maxWaitingRecords: number;
+  /** `schedules.max.records.per.user` */
+  readonly maxOwnedRecords: number;
   readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
@@ -63,9 +65,10 @@ export class ScheduleForwarder implements LeadershipListener, ProducedSchedules,
     first: ValidatedBatch,
     count: number,
     mayWait: boolean,
+    owner: string | undefined,
   ): Failure | Promise<void> | undefined {
     const forwarded = count === 0 ? this.#led.get(partition) : this.#open(partition);
-    return forwarded?.admission.admit(first, count, mayWait);
+    return forwarded?.admission.admit(first, count, mayWait, owner);
   }
 
   appended(partition: Partition, range: AppendedRange, count: number): void {

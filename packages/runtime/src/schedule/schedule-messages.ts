@@ -62,7 +62,11 @@ const codecs = {
       ),
       owners,
     }),
-    answer: struct({ accepted: source, waitingCount: laterCount }),
+    answer: struct({
+      accepted: source,
+      waitingCount: laterCount,
+      ownerCounts: trailing(listOf(struct({ owner: text, count }))),
+    }),
   },
   list: {
     request: struct({ destination, fromOffset: offset, maxCount: count }),
