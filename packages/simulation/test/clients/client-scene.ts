@@ -13,6 +13,8 @@ const SEED = 1;
 export interface SceneOptions {
   /** Brokers run retention twice per second. They ignore `retention.ms`. */
   readonly hasUpkeep?: boolean;
+  /** Transactional IDs and offsets of empty groups expire within a second. */
+  readonly hasOutages?: boolean;
   /** The cluster stays at `metadata.version` 1. */
   readonly isLevel1?: boolean;
 }
@@ -24,10 +26,15 @@ export class ClientScene {
   readonly main: ClientProcess;
   readonly admin: Admin;
 
-  private constructor({ hasUpkeep = false, isLevel1 = false }: SceneOptions) {
+  private constructor({ hasUpkeep = false, hasOutages = false, isLevel1 = false }: SceneOptions) {
     const { commands, records, groups } = drawnBy(SEED).loads;
     const variant = variantOf(SEED, { commands, records, groups });
-    const factory = nodesOf({ ...variant, hasUpkeep, initialLevel: isLevel1 ? 1 : variant.initialLevel });
+    const factory = nodesOf({
+      ...variant,
+      hasUpkeep,
+      hasOutages,
+      initialLevel: isLevel1 ? 1 : variant.initialLevel,
+    });
     this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
     this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
     this.main = this.process('main');

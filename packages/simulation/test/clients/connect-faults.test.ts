@@ -296,3 +296,18 @@ describe('a worker of a queue', () => {
     }),
   );
 });
+
+describe('a transaction of connect()', () => {
+  it('is committed although the transactional ID has expired since the last one', () =>
+    ClientScene.run(
+      async (scene) => {
+        const tidemark = connected(scene.process('application'));
+        const orders = tidemark.topic('orders');
+        await tidemark.transaction((transaction) => orders.send(1, { transaction }));
+        await scene.until(async () => (await scene.admin.listTransactions()).transactions.length === 0);
+        await tidemark.transaction((transaction) => orders.send(2, { transaction }));
+        expect(await scene.values('orders')).to.deep.equal(['1', '2']);
+      },
+      { hasOutages: true },
+    ));
+});
