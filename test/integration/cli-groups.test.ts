@@ -169,10 +169,10 @@ describe('tidemark group and consume -g', function () {
     expect(thrown).to.include({ error: 'OFFSET_OUT_OF_RANGE' });
   });
 
-  it('shows the jobs of a queue, and resends its dead ones', async () => {
+  it('shows the jobs of a queue, resends its dead ones, and cancels by ID', async () => {
     const tidemark = connect(server.address, { onError: () => undefined });
     const queue = tidemark.queue('letters');
-    await queue.add('hello');
+    await queue.add('hello', { id: 'letter-1' });
     queue.process(() => Promise.reject(new UnrecoverableError('no stamp')));
     await eventually('a dead job', 60_000, async () => (await queue.counts()).dead || undefined);
     await tidemark.close();
@@ -189,6 +189,9 @@ describe('tidemark group and consume -g', function () {
       await json(['queue', command, 'letters']);
       expect(await json(['queue', 'describe', 'letters'])).to.include({ isPaused, rateLimit: null });
     }
+    expect(await json(['queue', 'find', 'letters', 'letter-1'])).to.include({ state: 'waiting' });
+    expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 0 });
+    expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 4 });
   });
 
   it('changes where a share group continues', async () => {

@@ -8,6 +8,7 @@ import type {
   GroupCoordinator,
   HangingTransactions,
   JobParts,
+  JobIds,
   MetadataNode,
   InternalProducer,
   InternalTopic,
@@ -77,6 +78,7 @@ export interface BrokerContext extends NodeContext {
   readonly sharePartitions: SharePartitions;
   readonly shareMembers: ShareMembers;
   readonly shareStates: ShareStates;
+  readonly jobIds: JobIds;
   readonly schedules: Schedules;
   readonly scheduleCoordinator: ScheduleCoordinator;
   readonly scheduleForwarder: ScheduleForwarder;

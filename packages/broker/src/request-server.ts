@@ -99,7 +99,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   const { transactions, transactionGate, hangingTransactions, transactionsTopic } = broker;
   const { sharePartitions, shareMembers, shareStates } = broker;
   const { schedules, scheduleCoordinator, scheduleForwarder } = broker;
-  const { internalProducer } = broker;
+  const { internalProducer, jobIds } = broker;
   internalProducer.usePolicy(ownerPolicy(shared));
   const recordSearch = new RecordSearch({ clock, codecs, replicas });
   return {
@@ -107,6 +107,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     ...{ transactions, transactionGate, hangingTransactions, transactionsTopic },
     ...{ sharePartitions, shareMembers, shareStates, recordSearch },
     internalProducer,
+    jobIds,
     fetchReaders: new FetchReaders(clock),
     jobs: broker.jobs,
     ...{ schedules, scheduleCoordinator, scheduleForwarder },

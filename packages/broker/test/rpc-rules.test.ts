@@ -364,6 +364,8 @@ const cases: Readonly<Record<string, Case>> = {
     topic('read'),
     TOPIC,
   ),
+  'LogService/FindJobs': on(logService.FindJobs, { jobs: [{ topic: 'orders' }] }, topic('describe'), TOPIC),
+  'LogService/CancelJobs': on(logService.CancelJobs, { jobs: [{ topic: 'orders' }] }, topic('write'), TOPIC),
   'ScheduleService/CancelScheduledRecords': on(
     scheduleService.CancelScheduledRecords,
     { records: [{ topic: 'orders' }] },

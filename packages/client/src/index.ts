@@ -23,6 +23,7 @@ export type { JobInfo } from './connect/job-info.ts';
 export { HandlerError } from './connect/job-results.ts';
 export type {
   AddOptions,
+  AddResult,
   CronOptions,
   ProcessOptions,
   Queue,
@@ -102,6 +103,7 @@ export type { ReplyOptions } from './request/replies.ts';
 export { Admin } from './admin/admin.ts';
 export type { AdminOptions, ChangeOptions, TopicReadOptions } from './admin/admin.ts';
 export type * from './admin/schedules.ts';
+export type { CancelJobOutcome, JobIdCalls, LocatedJob } from './admin/job-ids.ts';
 export type * from './admin/security.ts';
 export type * from './admin/admin-types.ts';
 export type * from './admin/load-types.ts';

@@ -16,6 +16,7 @@ const formats: ReadonlyMap<string, Format> = new Map([
   [RATE_LIMIT_MAX_CONFIG, 'shareControls'],
   [RATE_LIMIT_WINDOW_CONFIG, 'shareControls'],
   [RETENTION_GROUPS_CONFIG, 'shareControls'],
+  ['share.deduplication.window.ms', 'jobIds'],
 ]);
 
 /** Returns INVALID_CONFIG if the cluster does not allow the setting with this value yet. */

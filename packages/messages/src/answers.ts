@@ -16,6 +16,8 @@ export interface ProduceAnswer {
   readonly inSyncReplicas: readonly number[];
   readonly onDisk: boolean;
   readonly duplicate: boolean;
+  /** The records that were dropped because their job ID is taken, by their index in the request. */
+  readonly duplicateJobs?: readonly number[];
   /** The records for which the batch was rejected, by their index in it. Only Kafka's protocol reports them. */
   readonly invalidRecords?: readonly number[];
   readonly currentLeader?: LeaderHintAnswer;

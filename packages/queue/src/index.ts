@@ -18,6 +18,7 @@ export {
 export { allBatches, type PagedState } from './state/paged-state.ts';
 export {
   deathCauses,
+  includesOffset,
   mergeBatches,
   partsOf,
   type DeathCause,

@@ -14,6 +14,7 @@ import {
   WAITING,
   type Run,
 } from './record-states.ts';
+import { includesOffset, type StateBatch } from './state/share-state.ts';
 
 /** `dead`: the dead letter is not stored yet. */
 export type JobState = 'waiting' | 'active' | 'retrying' | 'dead';
@@ -34,6 +35,7 @@ export class JobStates {
   readonly #states: RecordStates;
   readonly #holds: Holds;
   readonly #errors: LastErrors;
+  #cancelled: readonly StateBatch[] = [];
 
   constructor(states: RecordStates, holds: Holds, errors: LastErrors) {
     this.#states = states;
@@ -41,10 +43,22 @@ export class JobStates {
     this.#errors = errors;
   }
 
-  /** For a partition that the group has never read. */
-  static unread(startOffset: number): JobStates {
+  /** For a partition that the group has never read. `cancelled` are the ranges that it will skip. */
+  static unread(startOffset: number, cancelled: readonly StateBatch[] = []): JobStates {
     const states = new RecordStates(startOffset);
-    return new JobStates(states, new Holds(), new LastErrors(states));
+    const jobs = new JobStates(states, new Holds(), new LastErrors(states));
+    jobs.#cancelled = cancelled;
+    return jobs;
+  }
+
+  /** The number of records from `endOffset` on that do not wait, because they were cancelled. */
+  get cancelledCount(): number {
+    const { endOffset } = this;
+    return this.#cancelled.reduce(
+      (sum, { firstOffset, lastOffset }) =>
+        sum + Math.max(0, lastOffset + 1 - Math.max(firstOffset, endOffset)),
+      0,
+    );
   }
 
   get endOffset(): number {
@@ -79,7 +93,7 @@ export class JobStates {
   /** Undefined for a finished record. */
   describe(offset: number): JobDescription | undefined {
     if (offset < this.#states.start) return undefined;
-    if (offset >= this.endOffset) return UNREAD;
+    if (offset >= this.endOffset) return includesOffset(this.#cancelled, offset) ? undefined : UNREAD;
     const run = this.#states.runAt(offset, offset);
     const state = stateOf(run);
     if (state === undefined) return undefined;

@@ -18,6 +18,7 @@ import {
   blockOf,
   DEAD,
   isFinished,
+  isOver,
   RecordStates,
   SUSPECT,
   UNSTARTED,
@@ -379,6 +380,36 @@ export class SharePartition {
     this.#bury(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
+  /** Finishes records without a delivery, also those that were not read yet. Locked records stay with their members. */
+  cancel(firstOffset: number, lastOffset: number): void {
+    this.#states.extendTo(lastOffset + 1);
+    this.#eachRun(firstOffset, lastOffset, (run) => {
+      if (run.state !== ACQUIRED && !isOver(run.state)) this.#finish(run, ACKNOWLEDGED);
+    });
+    this.#advance();
+  }
+
+  /** POLICY_VIOLATION if `cancel` must not divide the stored state any further. */
+  checkCancellation(): Failure | undefined {
+    if (!this.#isStateFull) return undefined;
+    return failure(
+      'POLICY_VIOLATION',
+      `the group stores ${this.settings.maxStoredBatches} ranges of records for this partition, which is the limit: let its workers finish some first`,
+    );
+  }
+
+  /** OFFSET_NOT_AVAILABLE if the record looks available, but may be finished. See `needsPriorities`. */
+  checkKnown(offset: number): Failure | undefined {
+    if (offset < this.#states.start || !this.#inspection.joined.includes(offset)) return undefined;
+    return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
+  }
+
+  /** Whether the record will not be delivered again. */
+  isFinished(offset: number): boolean {
+    const { start, end } = this.#states;
+    return offset < start || (offset < end && isOver(this.#states.stateAt(offset)));
+  }
+
   describe(offset: number): RecordDescription {
     return describeRecord(this.#states, this.#holds, offset);
   }
@@ -403,9 +434,8 @@ export class SharePartition {
       if (states.stateAt(offset) === DEAD) {
         return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${offset} is not stored yet`);
       }
-      if (inspection.joined.includes(offset)) {
-        return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
-      }
+      const unknown = this.checkKnown(offset);
+      if (unknown !== undefined) return unknown;
     }
     const finished = this.finishedOf(offsets);
     const added = 2 * finished.filter((offset, at) => offset !== finished[at - 1]! + 1).length;

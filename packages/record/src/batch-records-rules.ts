@@ -1,12 +1,15 @@
 // Validates the records of a batch: lengths and record count are consistent, no bytes are left over, offsets increase and timestamps are in
 // range. It only reads the record frames, not keys and values. Codecs get the size limit before they allocate memory.
 
-import { failure, type Failure } from '@tidemark/core';
+import { encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { timestampFault } from './batch-header-rules.ts';
 import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+import { JOB_ID_HEADER } from './job-headers.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import { hasHeaderWith, readHeaders, viewOf } from './record-header.ts';
+
+const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
 
 const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
 
@@ -67,6 +70,7 @@ function walkFault(
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
       batch.hasMarkedHeader = hasHeaderWith(bytes, frame, markedHeader);
     }
+    if (frame.headerCount > 0 && dense) batch.hasJobId ||= hasHeaderWith(bytes, frame, JOB_ID_KEY);
     if (headerRule !== undefined && hasHeaderWith(bytes, frame, headerRule.keyPrefix)) {
       for (const header of readHeaders(bytes, frame)) {
         const fault = headerRule.check(header);

@@ -51,7 +51,12 @@ export function validateBatches(
     }
     const fault = framingFault(bytes, at, rules);
     if (fault !== undefined) return refuse(at, fault);
-    const batch: ValidatedBatch = { at, ...readBatchHeader(bytes, at), hasMarkedHeader: false };
+    const batch: ValidatedBatch = {
+      at,
+      ...readBatchHeader(bytes, at),
+      hasMarkedHeader: false,
+      hasJobId: false,
+    };
     const broken = headerFault(batch, rules) ?? recordsFault(bytes, batch, rules);
     if (broken !== undefined) return refuse(at, broken);
     batches.push(batch);

@@ -1,6 +1,7 @@
 // The headers that identify a job of a queue. Their values are text, because every client can write that.
 
-import { encodeUtf8 } from '@tidemark/core';
+import { ANONYMOUS, decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import type { RecordHeader } from './record-header.ts';
 
 /** A broker drops a record whose ID is taken in its topic. If a record has several, the last one counts. */
 export const JOB_ID_HEADER = 'tidemark.job.id';
@@ -9,6 +10,24 @@ export const JOB_OWNER_HEADER = 'tidemark.job.owner';
 
 /** In UTF-8. */
 export const MAX_JOB_ID_BYTES = 256;
+
+export interface JobHeaders {
+  readonly id: string;
+  /** A principal. */
+  readonly owner: string;
+}
+
+/** Undefined for a record without an ID. */
+export function jobHeaders(headers: readonly RecordHeader[]): JobHeaders | undefined {
+  let id: Uint8Array | null | undefined;
+  let owner: Uint8Array | null = null;
+  for (const { key, value } of headers) {
+    if (key === JOB_ID_HEADER) id = value;
+    else if (key === JOB_OWNER_HEADER) owner = value;
+  }
+  if (id === undefined) return undefined;
+  return { id: id === null ? '' : decodeUtf8(id), owner: owner === null ? ANONYMOUS : decodeUtf8(owner) };
+}
 
 /** Why `id` is not a job ID, as the end of a sentence. Undefined if it is valid. */
 export function jobIdFault(id: string): string | undefined {

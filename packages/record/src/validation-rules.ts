@@ -51,6 +51,8 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp'> & {
   maxTimestamp: TimestampMs;
   /** See `ValidationRules.markedHeader`. */
   hasMarkedHeader?: boolean;
+  /** Whether a record may have `JOB_ID_HEADER`. Undefined if that is not known. */
+  hasJobId?: boolean;
 };
 
 /** `text` completes the sentence "The batch at byte 0 ...". */

@@ -124,6 +124,7 @@ describe('produce codec', () => {
                   inSyncReplicas: isr,
                   onDisk: true,
                   duplicate: false,
+                  duplicateJobs: isr,
                   currentLeader: { leaderId: -1, leaderEpoch: 7 },
                 },
               ],

@@ -44,6 +44,7 @@ export * from './jobs/index.ts';
 export type { JobParts } from './node/job-parts.ts';
 export * from './queue/index.ts';
 export * from './schedule/index.ts';
+export * from './job-ids/index.ts';
 export { RecordSearch, type RecordSearchOptions, type RecordSearchRequest } from './search/record-search.ts';
 export type { FoundRecord, SearchPage } from './search/search-page.ts';
 export * from './node/index.ts';

@@ -45,6 +45,7 @@ export const requestKinds = {
   schedules: 14,
   internalWrites: 15,
   shareActivations: 24,
+  jobIds: 28,
   supportedLevel: 30,
   diskHang: 37,
   verifyReplica: 38,

@@ -67,6 +67,8 @@ export class Partition implements Watchable {
   readonly index: PartitionIndex;
   readonly log: PartitionLog;
   readonly repair: ReplicaRepair;
+  /** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
+  onAppend: ((bytes: Uint8Array, batches: readonly ValidatedBatch[], appended: Appended) => void) | undefined;
   readonly #context: ReplicaContext;
   readonly #leaderships: LeadershipListener;
   readonly #codecs: Codecs;
@@ -227,6 +229,7 @@ export class Partition implements Watchable {
     });
     if (appended.ok && !appended.duplicate) {
       this.#waiters.appended(endOf(appended.lastOffset), bytes.length, appended.written);
+      this.onAppend?.(bytes, batches, appended);
     }
     return appended;
   }

@@ -1,7 +1,7 @@
 // The leader's write path: validate, append, wait for the acknowledgement that `acks` requires. All appends of a request happen
 // synchronously inside the call, so requests are appended in call order. Only the waiting is asynchronous. The exception are the first
-// batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`), and some scheduled records
-// (see `schedule/schedule-admission.ts`).
+// batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`), some scheduled records
+// (see `schedule/schedule-admission.ts`), and jobs with IDs (see `job-ids/job-admission.ts`).
 
 import {
   type Clock,
@@ -23,6 +23,9 @@ import {
   type ValidatedBatch,
 } from '@tidemark/record';
 import type { FirstSequences } from './first-sequences.ts';
+import type { AdmittedJobs, JobAdmission } from './job-ids/job-admission.ts';
+import { withoutRecords, type Batches } from './job-ids/job-batches.ts';
+import { CLAIM_LOST } from './job-ids/job-ids.ts';
 import type { ProduceStage, ReplicaObserver } from './replica-observer.ts';
 import { endOf, type Appended, type Partition } from './partition.ts';
 import type {
@@ -58,6 +61,8 @@ interface Attempt {
   readonly shift: number | undefined;
   /** Resolves with undefined when acknowledged, or with the error. */
   readonly acknowledged: Promise<Failure | undefined>;
+  /** See `Receipt`. Set when the batches are acknowledged. */
+  duplicateJobs?: readonly number[];
 }
 
 type Attempted = Attempt | ProduceOutcome;
@@ -92,6 +97,8 @@ export class ProducePath {
   readonly #firstSequences: FirstSequences;
   /** Without it, scheduled records are ordinary ones. */
   schedules: ProducedSchedules | undefined;
+  /** Without it, job IDs are ordinary headers. */
+  jobAdmission: JobAdmission | undefined;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
@@ -166,12 +173,13 @@ export class ProducePath {
     return { outcomes: this.#settle(request, attempts), released };
   }
 
-  /** Returns a promise if the partition must join a transaction or count its scheduled records first. */
+  /** Returns a promise if the partition must join a transaction, count its scheduled records or claim job IDs first. */
   #attempt(
     request: ProducePartition,
     production: ProduceRequest,
     nowMs: number,
     mayWait = true,
+    jobs?: AdmittedJobs,
   ): Attempted | Promise<Attempted> {
     const partition = this.#find(request.address);
     if (isFailure(partition)) {
@@ -179,7 +187,7 @@ export class ProducePath {
       return { ...request.address, failure: partition };
     }
     const reject = (failed: Failure): ProduceOutcome => {
-      this.#firstSequences.rejected(request, partition);
+      if (failed !== CLAIM_LOST) this.#firstSequences.rejected(request, partition);
       return outcomeOf(partition, failed);
     };
     const refused =
@@ -187,13 +195,18 @@ export class ProducePath {
       partition.checkLeader(request.currentLeaderEpoch) ??
       partition.checkAppend(production.acks);
     if (refused !== undefined) return reject(refused);
-    const valid = this.validate(partition.settings, request.bytes, nowMs, 0, production.headerRule);
+    const bytes = jobs?.bytes ?? request.bytes;
+    const addedBytes = Math.max(0, bytes.length - request.bytes.length);
+    const valid = this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
-    const { bytes } = request;
+    const sent = { bytes, batches: valid.batches };
+    if (mayWait && jobs === undefined && this.jobAdmission?.isNeeded(partition, valid.batches) === true) {
+      return this.jobAdmission
+        .admit(partition, sent, production, (admitted) => this.#attemptJobs(request, production, admitted))
+        .then((attempt) => (isFailure(attempt) ? reject(attempt) : attempt));
+    }
     const owner = this.#image().allows('scheduleOwners') ? production.principal : undefined;
-    const produced: ProducedBatches | Failure = valid.batches.some(({ hasMarkedHeader }) => hasMarkedHeader)
-      ? withoutScheduled(bytes, valid.batches, nowMs, this.#codecs, owner)
-      : { ok: true, batches: valid.batches, bytes };
+    const produced = this.#produced(sent, owner, nowMs, jobs?.duplicates);
     if (!produced.ok) return reject(produced);
     const admitted = this.schedules?.admit(
       partition,
@@ -203,12 +216,13 @@ export class ProducePath {
       owner,
     );
     if (admitted instanceof Promise) {
-      return admitted.then(() => this.#attempt(request, production, this.#clock.wallMs(), false));
+      return admitted.then(() => this.#attempt(request, production, this.#clock.wallMs(), false, jobs));
     }
     if (admitted !== undefined) return reject(admitted);
     const append = (): Attempted => {
       const attempt =
         this.#firstSequences.check(request.address, partition, valid.batches) ??
+        jobs?.check() ??
         this.#append(partition, produced, production);
       return isFailure(attempt) ? reject(attempt) : attempt;
     };
@@ -225,6 +239,41 @@ export class ProducePath {
         partition.checkAppend(production.acks);
       return refusedNow === undefined ? append() : reject(refusedNow);
     });
+  }
+
+  async #attemptJobs(
+    request: ProducePartition,
+    production: ProduceRequest,
+    jobs: AdmittedJobs,
+  ): Promise<Attempted | Failure> {
+    const attempt = await this.#attempt(request, production, this.#clock.wallMs(), true, jobs);
+    if (!('appended' in attempt)) return attempt.failure === CLAIM_LOST ? CLAIM_LOST : attempt;
+    production.charge?.(Math.max(0, jobs.bytes.length - request.bytes.length));
+    const acknowledged = attempt.acknowledged.then(async (failed) => {
+      const dropped = failed ?? (await jobs.dropped(attempt.appended));
+      if (isFailure(dropped)) return dropped;
+      if (dropped.length > 0) result.duplicateJobs = dropped;
+      return undefined;
+    });
+    const result: Attempt = { ...attempt, acknowledged };
+    return result;
+  }
+
+  /** What is appended for valid batches: duplicate jobs are dropped, and scheduled records are hidden. */
+  #produced(
+    sent: Batches,
+    owner: string | undefined,
+    nowMs: number,
+    duplicates: readonly number[] | undefined,
+  ): ProducedBatches | Failure {
+    const kept =
+      duplicates === undefined || duplicates.length === 0
+        ? sent
+        : withoutRecords(sent, duplicates, this.#codecs);
+    if (isFailure(kept)) return kept;
+    const { bytes, batches } = kept;
+    if (!batches.some(({ hasMarkedHeader }) => hasMarkedHeader)) return { ok: true, bytes, batches };
+    return withoutScheduled(bytes, batches, nowMs, this.#codecs, owner);
   }
 
   #append(
@@ -381,9 +430,9 @@ function outcomeOf(partition: Partition, failed: Failure): ProduceOutcome {
   return moved && leaderHint !== undefined ? { ...outcome, leaderHint } : outcome;
 }
 
-function receiptOf({ partition, appended, shift = 0 }: Attempt): ProduceOutcome {
+function receiptOf({ partition, appended, shift = 0, duplicateJobs }: Attempt): ProduceOutcome {
   const { topic, topicId, index, log } = partition;
-  return {
+  const outcome = {
     topic,
     topicId,
     partition: index,
@@ -397,4 +446,7 @@ function receiptOf({ partition, appended, shift = 0 }: Attempt): ProduceOutcome 
       duplicate: appended.duplicate,
     },
   };
+  return duplicateJobs === undefined
+    ? outcome
+    : { ...outcome, receipt: { ...outcome.receipt, duplicateJobs } };
 }

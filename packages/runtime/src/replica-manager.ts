@@ -32,6 +32,7 @@ import { FetchPurgatory } from './fetch-purgatory.ts';
 import { FetchSession } from './fetch-session.ts';
 import { FirstSequences } from './first-sequences.ts';
 import { HostedPartitions, type Unopened } from './hosted-partitions.ts';
+import type { JobAdmission } from './job-ids/job-admission.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
 import { METADATA_TOPIC } from './metadata-batch.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
@@ -338,6 +339,10 @@ export class ReplicaManager implements TransactionPartitions {
   /** From now on, records with a schedule are hidden. */
   useSchedules(schedules: ProducedSchedules): void {
     this.#produce.schedules = schedules;
+  }
+
+  useJobAdmission(admission: JobAdmission): void {
+    this.#produce.jobAdmission = admission;
   }
 
   appendMarker(

@@ -79,6 +79,8 @@ export interface Receipt {
   readonly inSyncReplicas: readonly BrokerId[];
   readonly onDisk: boolean;
   readonly duplicate: boolean;
+  /** The indexes of the records that were dropped because their job ID is taken. Absent if there are none. */
+  readonly duplicateJobs?: readonly number[];
 }
 
 export interface ProduceOutcome extends PartitionAddress {

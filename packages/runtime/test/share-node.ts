@@ -44,6 +44,7 @@ export class ShareNode extends ReplicaNode {
     },
     ...{ deadLetterTopic: undefined, retryDelayMs: () => 0, isolationLevel: 'read_uncommitted' },
     rules: undefined,
+    deduplicationWindowMs: 0,
   };
   topicId = '' as TopicId;
   #stateTopicId = '' as TopicId;

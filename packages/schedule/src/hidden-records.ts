@@ -30,6 +30,7 @@ import {
 import {
   BatchBuilder,
   compactBatch,
+  emptiedBatch,
   readBatchHeader,
   RecordCursor,
   type Codecs,
@@ -142,9 +143,10 @@ export function hideScheduled(
     if (isFailure(bytes)) return bytes;
     count += hidden.size;
     for (const { payload } of hidden.values()) payloadBytes += payload.length;
-    endsWithGap = hidden.size > 0 && hidden.size < header.recordCount && hidden.has(header.lastOffsetDelta);
+    endsWithGap = hidden.size <= header.lastOffsetDelta && hidden.has(header.lastOffsetDelta);
     if (hidden.size === 0) batches.push(bytes);
-    else if (hidden.size === header.recordCount) {
+    // A batch from which duplicate jobs were dropped has more sequences than records.
+    else if (hidden.size > header.lastOffsetDelta) {
       const { producerId, producerEpoch, baseSequence, isTransactional, compression } = header;
       const producer = { producerId, producerEpoch, baseSequence, isTransactional, compression };
       batches.push(controlBatch([...hidden.values()], owner, nowMs, codecs, producer));
@@ -153,7 +155,7 @@ export function hideScheduled(
         !hidden.has(offset - header.baseOffset);
       const rest = compactBatch(bytes, { codecs, isKept, deleteHorizonMs: NO_LIMIT });
       if (!rest.ok) return rest;
-      batches.push(rest.kept === 'some' ? rest.bytes : bytes);
+      batches.push(rest.kept === 'some' ? rest.bytes : emptiedBatch(bytes));
       // Otherwise, the control batch could be larger than a segment.
       if (header.compression !== 'none') ({ compression } = header);
       for (const [delta, record] of hidden) apart.push({ ...record, distance: first + delta });

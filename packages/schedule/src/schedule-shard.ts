@@ -203,6 +203,12 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
     };
   }
 
+  /** The records that have left `list`, and whose delivery is not confirmed yet. */
+  delivering(destination: Destination): readonly WaitingRecord[] {
+    const { progress, delivering } = this.#state.of(destination);
+    return progress.recurring === undefined ? delivering : [];
+  }
+
   listRecurring(destination: Destination): readonly RecurringRecord[] {
     return this.#state.of(destination).recurring.list();
   }

@@ -64,6 +64,8 @@ export { closeDeadLetters } from './jobs/close-dead-letters.ts';
 export { countJobs } from './jobs/count-jobs.ts';
 export { listDeadLetters } from './jobs/list-dead-letters.ts';
 export { listJobs } from './jobs/list-jobs.ts';
+export { cancelJobs } from './jobs/cancel-jobs.ts';
+export { findJobs } from './jobs/find-jobs.ts';
 export { shareAcknowledge } from './share/share-acknowledge.ts';
 export { shareDescribeRecords } from './share/share-describe-records.ts';
 export { shareRedeliver } from './share/share-redeliver.ts';

@@ -5,6 +5,7 @@ import { countArgument, runs, withCluster, type Host } from './command.ts';
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
+const jobId = (): Argument => new Argument('<id>', 'ID with which the job was added');
 const deadJobs = (): Argument =>
   new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs, as listed');
 
@@ -62,6 +63,22 @@ A queue is a topic and the share group with the same name. It is listed once it 
       .description('Deliver the jobs of a paused queue again')
       .addArgument(queue()),
     async () => (await load()).resumeQueue,
+  );
+  runs(
+    host,
+    withCluster(queues.command('find'))
+      .description('Show the unfinished or dead job with an ID')
+      .addArgument(queue())
+      .addArgument(jobId()),
+    async () => (await loadJobs()).findJob,
+  );
+  runs(
+    host,
+    withCluster(queues.command('cancel'))
+      .description('Remove the delayed, waiting or retrying job with an ID')
+      .addArgument(queue())
+      .addArgument(jobId()),
+    async () => (await loadJobs()).cancelJob,
   );
   runs(
     host,

@@ -74,6 +74,7 @@ import type {
   TopicDescription,
   TopicReference,
 } from './admin-types.ts';
+import { JobIdCalls } from './job-ids.ts';
 import { AnyBroker } from './any-broker.ts';
 import { wire } from '../settings/client-settings.ts';
 import type { AdminConfigOptions } from '../generated/client-config.ts';
@@ -134,6 +135,8 @@ export class Admin {
   readonly jobs: JobCalls;
   /** The dead letters of share groups. */
   readonly deadLetters: DeadLetterCalls;
+  /** The jobs of queues, by their IDs. */
+  readonly jobIds: JobIdCalls;
 
   constructor(options: AdminOptions) {
     this.#settings = adminSettings(options.config);
@@ -148,6 +151,7 @@ export class Admin {
     const { apiTimeoutMs } = this.#settings;
     this.jobs = new JobCalls(this, this.#calls, this.#wiring, apiTimeoutMs);
     this.deadLetters = new DeadLetterCalls(this, this.#calls, this.#wiring.random, apiTimeoutMs);
+    this.jobIds = new JobIdCalls(this, this.#calls, this.#wiring.clock, apiTimeoutMs);
   }
 
   /**

@@ -52,7 +52,10 @@ export class JobCalls {
 
   /** Counts the jobs in each state. */
   async status(queue: string): Promise<QueueStatus> {
-    const [partitions, deadLetters] = await Promise.all([this.#partitions(queue), this.#deadLetters(queue)]);
+    const [partitions, deadLetters] = await Promise.all([
+      this.#partitions(queue),
+      this.deadLetterPartitions(queue),
+    ]);
     const countDead = () =>
       Promise.all(deadLetters.map((each) => this.#admin.deadLetters.listOpen(each, { maxCount: 0 })));
     let before = await countDead();
@@ -95,7 +98,7 @@ export class JobCalls {
     }
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
-      ...(state === 'dead' ? await this.#deadLetters(queue) : []),
+      ...(state === 'dead' ? await this.deadLetterPartitions(queue) : []),
       ...(await this.#partitions(queue)),
     ];
     const last = after && locationOf(after, 'after');
@@ -159,7 +162,7 @@ export class JobCalls {
    */
   async closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {
     const { deadLetters } = this.#admin;
-    const partitions = await this.#deadLetters(queue);
+    const partitions = await this.deadLetterPartitions(queue);
     const ends = await Promise.all(partitions.map((each) => deadLetters.listOpen(each, { maxCount: 0 })));
     let count = 0;
     let rejection: TidemarkError | undefined;
@@ -256,7 +259,8 @@ export class JobCalls {
     return partitions.map((_, partition) => ({ topic, partition }));
   }
 
-  async #deadLetters(queue: string): Promise<readonly DeadLetterPartition[]> {
+  /** @internal */
+  async deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
     const [topic] = await this.#admin.deadLetters.topics([queue]);
     if (topic === undefined || topic === queue) return [];
     const [described] = await this.#admin.describeTopics([topic]);

@@ -1,6 +1,11 @@
 // The dead letter of a record that a processor of a topic has given up. Its headers have the names of those of share groups.
 import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
-import { DEAD_LETTER_HEADER_PREFIX as PREFIX, isScheduleHeader, type RecordHeader } from '@tidemark/record';
+import {
+  DEAD_LETTER_HEADER_PREFIX as PREFIX,
+  isScheduleHeader,
+  JOB_ID_HEADER,
+  type RecordHeader,
+} from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { failureText } from '../thrown-text.ts';
 import { UnrecoverableError } from './retries.ts';
@@ -31,9 +36,10 @@ export function deadLetter(
   };
 }
 
-/** Renames the headers because of which a broker could delay, expire or reject the dead letter. */
+/** Renames the headers because of which a broker could delay, expire, drop or reject the dead letter. */
 function withoutEffect(header: RecordHeader): RecordHeader {
   const { key, value } = header;
-  const hasEffect = isScheduleHeader(header) || key === EXPIRATION_HEADER || key === REPLY_TOPIC_HEADER;
+  const hasEffect =
+    isScheduleHeader(header) || [EXPIRATION_HEADER, REPLY_TOPIC_HEADER, JOB_ID_HEADER].includes(key);
   return hasEffect ? { key: PREFIX + key, value } : header;
 }

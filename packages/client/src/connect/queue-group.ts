@@ -1,6 +1,7 @@
 // The settings of the share group behind a queue. Options of the application replace what the group has. Defaults apply only where it has nothing,
 // so they undo neither the options of another process nor the changes of an operator.
 import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/core';
+import { durationMs, type Duration } from './duration.ts';
 import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
 import { rateLimitSettings, type RateLimit } from './queue-controls.ts';
 import { defaultDeadLetterTopic, retryPolicy, type RetryOptions } from './retries.ts';
@@ -19,6 +20,8 @@ const DEFAULTS: Settings = {
 export interface GroupOptions extends RetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. Default: the queue keeps the limit that it has. */
   readonly rateLimit?: RateLimit | null | undefined;
+  /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
+  readonly deduplicationWindow?: Duration | undefined;
 }
 
 export async function configureQueueGroup(
@@ -41,7 +44,7 @@ export async function configureQueueGroup(
 async function configure(
   provisioner: Provisioner,
   group: string,
-  { attempts, backoff, deadLetterTopic, rateLimit }: GroupOptions,
+  { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow }: GroupOptions,
   role: 'producer' | 'worker',
 ): Promise<void> {
   const resource = { type: 'group', name: group } as const;
@@ -62,6 +65,9 @@ async function configure(
       ...(keepsBackoff ? {} : retrySettings(retryPolicy(backoff))),
       ...(attempts === undefined ? {} : { 'share.delivery.count.limit': `${attempts}` }),
       ...(rateLimit === undefined ? {} : rateLimitSettings(rateLimit)),
+      ...(deduplicationWindow === undefined
+        ? {}
+        : { 'share.deduplication.window.ms': `${durationMs('deduplicationWindow', deduplicationWindow)}` }),
       [DEAD_LETTER_TOPIC_CONFIG]: topic,
     };
   });

@@ -1,4 +1,5 @@
 // Implements `Queue.process` with a QueueConsumer.
+import { jobHeaders } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Job } from '../queue/job.ts';
 import { QueueConsumer } from '../queue/queue-consumer.ts';
@@ -31,6 +32,11 @@ export class QueueJob<T> {
     this.attempt = job.deliveryCount;
     this.record = job.record;
     this.#job = job;
+  }
+
+  /** Undefined if the job was added without an ID. */
+  get id(): string | undefined {
+    return jobHeaders(this.record.headers)?.id;
   }
 
   /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */

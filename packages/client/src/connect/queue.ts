@@ -1,8 +1,10 @@
 // A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
-import type { RecordHeader } from '@tidemark/record';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import type { JobCalls, JobReference, ListJobsOptions } from '../admin/jobs.ts';
+import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
+import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
+import type { Receipt } from '../producer/receipt.ts';
 import { settledWithin } from '../pause.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
@@ -21,7 +23,7 @@ import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { Write } from './transaction-buffer.ts';
 
-/** `attempts`, `backoff`, `deadLetterTopic` and `rateLimit` are stored in the cluster, and apply to all jobs and workers of the queue. */
+/** `attempts`, `backoff`, `deadLetterTopic`, `rateLimit` and `deduplicationWindow` are stored in the cluster, and apply to all jobs and workers of the queue. */
 export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
   /** Applies when the topic is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
   readonly partitions?: number | undefined;
@@ -30,6 +32,13 @@ export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
 export interface AddOptions extends SendOptions {
   /** From 0 to 9. Higher priorities run first, within each partition. Default: 4. */
   readonly priority?: number | undefined;
+  /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
+  readonly id?: string | undefined;
+}
+
+export interface AddResult {
+  /** The job was dropped because its ID is taken. Absent in a transaction, where the commit decides that. */
+  readonly isDuplicate?: boolean;
 }
 
 export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority'> {
@@ -53,6 +62,7 @@ const queueOptions = knownProperties<QueueOptions<never>>(
     attempts: true,
     backoff: true,
     deadLetterTopic: true,
+    deduplicationWindow: true,
     partitions: true,
     rateLimit: true,
     serializer: true,
@@ -61,13 +71,13 @@ const queueOptions = knownProperties<QueueOptions<never>>(
   { limiter: 'use rateLimit' },
 );
 const addOptions = knownProperties<AddOptions>(
-  { key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
+  { id: true, key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
   {
     attempts: PER_QUEUE,
     backoff: PER_QUEUE,
     repeat: 'use cron()',
-    id: 'jobs have no IDs',
-    jobId: 'jobs have no IDs',
+    jobId: 'use id',
+    deduplication: 'use id, and deduplicationWindow of the queue',
   },
 );
 const cronOptions = knownProperties<CronOptions>(
@@ -86,6 +96,9 @@ const processOptions = knownProperties<ProcessOptions>(
   { limiter: `use rateLimit, and ${PER_QUEUE}`, rateLimit: PER_QUEUE },
 );
 
+const addResult = (receipt?: Receipt): AddResult =>
+  receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
+
 /** `T` is the type of the jobs' data, `R` that of the handler's result. Invalid options fail with INVALID_REQUEST. */
 export class Queue<T = unknown, R = unknown> {
   readonly name: string;
@@ -101,16 +114,17 @@ export class Queue<T = unknown, R = unknown> {
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
     requireName('queue', name, replyTopicOf(''));
     requireKnown('queue', queueOptions, options);
-    const { attempts, backoff, deadLetterTopic, partitions, rateLimit } = options;
+    const { attempts, backoff, deadLetterTopic, partitions, rateLimit, deduplicationWindow } = options;
     requireWhole('attempts', attempts, 1, MAX_ATTEMPTS);
     requireWhole('partitions', partitions, 1);
     retryPolicy(backoff);
     if (rateLimit !== undefined) rateLimitSettings(rateLimit);
+    if (deduplicationWindow !== undefined) durationMs('deduplicationWindow', deduplicationWindow);
     if (deadLetterTopic !== undefined) requireDeadLetterTopic(deadLetterTopic, name);
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
-    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit };
+    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow };
     this.#onStored = watchRecreation(clients, name);
     const createTopic = once(() => ensureQueueTopic(clients.provisioner, { name, partitions }));
     this.#setUpToProcess = once(async () => {
@@ -129,11 +143,32 @@ export class Queue<T = unknown, R = unknown> {
    * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same `key`
    * run one after the other, in the order in which they become due.
    */
-  add(data: T, options: AddOptions = {}): Promise<void> {
-    return this.#clients.write(() => {
-      requireKnown('add', addOptions, options);
-      return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
-    }, options.transaction);
+  add(data: T, options: AddOptions = {}): Promise<AddResult> {
+    return this.#clients.write(
+      () => {
+        requireKnown('add', addOptions, options);
+        return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
+      },
+      options.transaction,
+      addResult,
+    );
+  }
+
+  /** The delayed, waiting, active, retrying or dead job with this ID. Undefined if there is none, for example because it was completed. */
+  find(id: string): Promise<JobInfo<T> | undefined> {
+    return this.#clients.call(async () => {
+      await this.#setUpToAdd();
+      const job = await this.#clients.provisioner.admin.jobIds.find(this.name, id);
+      return job && jobInfo(job, this.#format);
+    });
+  }
+
+  /** Removes a delayed, waiting or retrying job. Only after `'cancelled'` it is certain that the job does not start. */
+  cancel(id: string): Promise<CancelJobOutcome> {
+    return this.#clients.call(async () => {
+      await this.#setUpToAdd();
+      return this.#clients.provisioner.admin.jobIds.cancel(this.name, id);
+    });
   }
 
   /**
@@ -275,10 +310,14 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   #record(data: T, options: AddOptions): Write['record'] {
-    const { priority } = options;
+    const { priority, id } = options;
     requireWhole('priority', priority, 0, 9);
     const added: RecordHeader[] =
       priority === undefined ? [] : [{ key: 'JMSPriority', value: encodeUtf8(`${priority}`) }];
+    if (id !== undefined) {
+      requireJobId(id);
+      added.push({ key: JOB_ID_HEADER, value: encodeUtf8(id) });
+    }
     return encodedRecord(this.name, this.#format.encode(data), options, added);
   }
 }

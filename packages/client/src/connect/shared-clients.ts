@@ -4,6 +4,7 @@ import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { pause, settledUntil } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
+import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
@@ -62,9 +63,13 @@ export class SharedClients {
     this.#closing = new Closing(this.clock, (timeout) => this.#close(timeout));
   }
 
-  /** Serializes the record at once. Records are sent in the order of the calls. */
-  write(create: () => Write, transaction: TransactionBuffer | undefined): Promise<void> {
-    if (transaction instanceof TransactionBuffer) return transaction.add(create);
+  /** Serializes the record at once. Records are sent in the order of the calls. `resultOf` gets no receipt in a transaction. */
+  write<T>(
+    create: () => Write,
+    transaction: TransactionBuffer | undefined,
+    resultOf: (receipt?: Receipt) => T,
+  ): Promise<T> {
+    if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
     return this.call(async () => {
       // JavaScript callers may pass anything, such as a transaction of a Producer.
       if ((transaction as unknown) !== undefined) {
@@ -79,6 +84,7 @@ export class SharedClients {
         const receipt = await (this.#producer ??= this.#createProducer()).send(record);
         const checking = onStored?.(receipt.topicId);
         if (checking !== undefined) await checking;
+        return resultOf(receipt);
       } finally {
         writes.ended(record.topic);
       }

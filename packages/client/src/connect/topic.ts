@@ -57,10 +57,14 @@ export class Topic<T = unknown> {
 
   /** Resolves when the record is stored. In a transaction, it resolves at once, and the record is stored with the commit. */
   send(data: T, options: SendOptions = {}): Promise<void> {
-    return this.#clients.write(() => {
-      requireKnown('send', sendOptions, options);
-      return { record: encodedRecord(this.name, this.#format.encode(data), options), setUp: this.#setUp };
-    }, options.transaction);
+    return this.#clients.write(
+      () => {
+        requireKnown('send', sendOptions, options);
+        return { record: encodedRecord(this.name, this.#format.encode(data), options), setUp: this.#setUp };
+      },
+      options.transaction,
+      () => undefined,
+    );
   }
 
   /**

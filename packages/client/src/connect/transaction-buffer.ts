@@ -31,15 +31,15 @@ export class TransactionBuffer {
   }
 
   /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */
-  add(create: () => Write): Promise<void> {
+  add<T>(create: () => Write, result: T): Promise<T> {
     if (this.#hasEnded) {
       const text = 'the transaction has ended; add its records before its function returns';
       return Promise.reject(new TidemarkError('INVALID_TXN_STATE', text));
     }
-    const added = new Promise<void>((resolve) => {
+    const added = new Promise<T>((resolve) => {
       try {
         this.#push(create());
-        resolve();
+        resolve(result);
       } catch (error) {
         this.#failure ??= { error };
         throw error;

@@ -1,10 +1,12 @@
 // Commits buffered transactions, one after the other. Its transactional ID is random: the group's generation fences the offsets of a process that
 // has lost its partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
-import { TidemarkError } from '@tidemark/core';
+import { backoffMs, TidemarkError } from '@tidemark/core';
+import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
+import { pause } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
-import type { ClientOptions } from '../settings/client-settings.ts';
+import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
@@ -18,6 +20,10 @@ export interface ConsumedOffsets {
 
 /** After a crash during a commit, consumers of these partitions wait this long. Kafka Streams uses the same value. */
 const TRANSACTION_TIMEOUT_MS = 10_000;
+const REPEAT_FOR_MS = 60_000;
+const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
+
+const hasJobId = ({ record }: Write): boolean => record.headers.some(({ key }) => key === JOB_ID_HEADER);
 
 /** The transactional ID was not used for `transactional.id.expiration.ms`. Nothing was committed, and another producer can repeat the transaction. */
 const hasExpired = (error: unknown): boolean =>
@@ -43,10 +49,10 @@ export class TransactionWriter {
   commit(writes: readonly Write[], consumed?: ConsumedOffsets): Promise<void> {
     const committed = this.#last.then(async () => {
       try {
-        await this.#commit(writes, consumed);
+        await this.#commitWithRetries(writes, consumed);
       } catch (error) {
         if (!hasExpired(error)) throw error;
-        await this.#commit(writes, consumed);
+        await this.#commitWithRetries(writes, consumed);
       }
     });
     this.#last = committed.catch(() => undefined);
@@ -56,6 +62,22 @@ export class TransactionWriter {
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     await this.#producer?.close({ timeoutMs });
+  }
+
+  /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated. */
+  async #commitWithRetries(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
+    const clock = clockOf(this.#options);
+    const endMs = clock.monotonicMs() + REPEAT_FOR_MS;
+    for (let failures = 1; ; failures++) {
+      try {
+        await this.#commit(writes, consumed);
+        return;
+      } catch (error) {
+        const isAborted = error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE';
+        if (!isAborted || clock.monotonicMs() >= endMs || !writes.some(hasJobId)) throw error;
+      }
+      await pause(clock, backoffMs(REPEAT_BACKOFF, failures, this.#options.random ?? Math.random));
+    }
   }
 
   async #commit(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {

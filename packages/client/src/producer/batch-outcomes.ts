@@ -113,7 +113,7 @@ export class BatchOutcomes {
     }
     const failed = failureFromDetail(result.error);
     if (failed === undefined) {
-      this.#succeedAll(entry, result);
+      this.#succeedAll(entry, result, result.duplicateJobs);
       return;
     }
     const hint = result.currentLeader;
@@ -122,12 +122,19 @@ export class BatchOutcomes {
   }
 
   /** The batches were appended consecutively. */
-  #succeedAll({ queue, batches }: SentBatches, receipt: BatchReceipt): void {
+  #succeedAll(
+    { queue, batches }: SentBatches,
+    receipt: BatchReceipt,
+    duplicateJobs: readonly number[] = [],
+  ): void {
+    const dropped = duplicateJobs.length === 0 ? undefined : new Set(duplicateJobs);
     let { baseOffset } = receipt;
     for (const batch of batches) {
       // Read the count first: settling resets it.
       const { recordCount } = batch;
-      this.#succeed({ queue, batch }, { ...receipt, baseOffset });
+      const first = baseOffset - receipt.baseOffset;
+      const isDuplicateJob = dropped && ((index: number): boolean => dropped.has(first + index));
+      this.#succeed({ queue, batch }, { ...receipt, baseOffset, isDuplicateJob });
       if (baseOffset >= 0) baseOffset += recordCount;
     }
   }

@@ -141,7 +141,7 @@ export class ProducerBatch implements BatchPlace {
     const { topic, partition } = this;
     const { topicId, leaderEpoch, inSyncReplicas, onDisk, duplicate, baseOffset, logAppendTimeMs } = receipt;
     for (const { index, timestampMs, callback } of this.#thunks) {
-      callback(undefined, {
+      const stored = {
         topic,
         topicId,
         partition,
@@ -151,7 +151,11 @@ export class ProducerBatch implements BatchPlace {
         inSyncReplicas,
         onDisk,
         duplicate,
-      });
+      };
+      callback(
+        undefined,
+        receipt.isDuplicateJob?.(index) === true ? { ...stored, isDuplicateJob: true } : stored,
+      );
     }
   }
 

@@ -18,6 +18,8 @@ export interface Receipt {
   readonly onDisk: boolean;
   /** The leader already had the record: an earlier attempt succeeded, but its answer was lost. */
   readonly duplicate: boolean;
+  /** Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its offset then. */
+  readonly isDuplicateJob?: true;
 }
 
 /** Called once for each record, in the order in which batches complete. Exactly one argument is defined. */
@@ -33,4 +35,6 @@ export interface BatchReceipt {
   readonly inSyncReplicas: readonly number[];
   readonly onDisk: boolean;
   readonly duplicate: boolean;
+  /** By the index of a record in the batch. Undefined if the request had no duplicate jobs. */
+  readonly isDuplicateJob?: ((index: number) => boolean) | undefined;
 }

@@ -86,6 +86,13 @@ export const groupOnlySpecs = {
     ...{ own: true, min: 1, noLimit: -1, unit: 'ms' },
     doc: 'How long after its timestamp a record expires for a share group. An earlier time in the header of the record also counts (share.expiration.enable). -1: never.',
   }),
+  'share.deduplication.window.ms': long(3_600_000, {
+    ...ofGroup,
+    own: true,
+    min: 0,
+    unit: 'ms',
+    doc: 'For the topic with the name of the group: how long after a job was added its ID (header `tidemark.job.id`) stays taken. It also stays taken until the group has finished the job. Brokers drop records whose ID is taken.',
+  }),
   'share.priority.enable': boolean(false, {
     ...ofGroup,
     own: true,

@@ -1,6 +1,6 @@
 // Broker settings for the delivery of records to share groups and for its stored state, with Kafka's names and defaults.
 
-import { int } from './descriptor.ts';
+import { int, long } from './descriptor.ts';
 
 const MIB = 1_048_576;
 
@@ -20,6 +20,12 @@ export const shareSpecs = {
     min: 100,
     max: 100_000,
     doc: 'The maximum number of locked records per partition and share group. It can be exceeded by less than a batch. The default for all groups.',
+  }),
+  'job.ids.max.bytes': long(512 * MIB, {
+    own: true,
+    min: 65_536,
+    unit: 'bytes',
+    doc: 'The memory for the job IDs of the partitions that a broker leads. An ID takes 180 bytes and 2 for each character. One queue can use up to half of it, and one user four fifths. Then further IDs are rejected with the retriable THROTTLING_QUOTA_EXCEEDED. A new leader loads all stored IDs, also above this limit.',
   }),
   'share.coordinator.write.timeout.ms': int(5_000, {
     min: 1,

@@ -273,6 +273,60 @@ export interface BrokerOutput {
   'fenced': (boolean);
 }
 
+export const CancelJobOutcome = {
+  CANCEL_JOB_OUTCOME_UNSPECIFIED: 'CANCEL_JOB_OUTCOME_UNSPECIFIED',
+  CANCEL_JOB_OUTCOME_CANCELLED: 'CANCEL_JOB_OUTCOME_CANCELLED',
+  CANCEL_JOB_OUTCOME_ACTIVE: 'CANCEL_JOB_OUTCOME_ACTIVE',
+  CANCEL_JOB_OUTCOME_FINISHED: 'CANCEL_JOB_OUTCOME_FINISHED',
+  CANCEL_JOB_OUTCOME_NOT_FOUND: 'CANCEL_JOB_OUTCOME_NOT_FOUND',
+} as const;
+
+export type CancelJobOutcome =
+  | 'CANCEL_JOB_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'CANCEL_JOB_OUTCOME_CANCELLED'
+  | 1
+  | 'CANCEL_JOB_OUTCOME_ACTIVE'
+  | 2
+  | 'CANCEL_JOB_OUTCOME_FINISHED'
+  | 3
+  | 'CANCEL_JOB_OUTCOME_NOT_FOUND'
+  | 4
+
+export type CancelJobOutcomeOutput = typeof CancelJobOutcome[keyof typeof CancelJobOutcome]
+
+export interface CancelJobResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'outcome'?: (CancelJobOutcome);
+}
+
+export interface CancelJobResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'outcome': (CancelJobOutcomeOutput);
+}
+
+export interface CancelJobsRequest {
+  'jobs'?: (JobToCancel)[];
+}
+
+export interface CancelJobsRequestOutput {
+  'jobs': (JobToCancelOutput)[];
+}
+
+export interface CancelJobsResponse {
+  'results'?: (CancelJobResult)[];
+}
+
+export interface CancelJobsResponseOutput {
+  'results': (CancelJobResultOutput)[];
+}
+
 export interface CancelRecurringRecordsRequest {
   'records'?: (RecurringRecordId)[];
 }
@@ -1761,6 +1815,38 @@ export interface FindCoordinatorResponseOutput {
   'coordinators': (CoordinatorOutput)[];
 }
 
+export interface FindJobResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'job'?: (JobLocation | null);
+}
+
+export interface FindJobResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'job': (JobLocationOutput | null);
+}
+
+export interface FindJobsRequest {
+  'jobs'?: (JobToFind)[];
+}
+
+export interface FindJobsRequestOutput {
+  'jobs': (JobToFindOutput)[];
+}
+
+export interface FindJobsResponse {
+  'results'?: (FindJobResult)[];
+}
+
+export interface FindJobsResponseOutput {
+  'results': (FindJobResultOutput)[];
+}
+
 export interface FindTransactionCoordinatorsRequest {
   'transactionalIds'?: (string)[];
 }
@@ -2065,6 +2151,18 @@ export type IsolationLevel =
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
 
+export interface JobLocation {
+  'partition'?: (number);
+  'offset'?: (number);
+  'delayed'?: (boolean);
+}
+
+export interface JobLocationOutput {
+  'partition': (number);
+  'offset': (number);
+  'delayed': (boolean);
+}
+
 export const JobState = {
   JOB_STATE_UNSPECIFIED: 'JOB_STATE_UNSPECIFIED',
   JOB_STATE_WAITING: 'JOB_STATE_WAITING',
@@ -2086,6 +2184,36 @@ export type JobState =
   | 4
 
 export type JobStateOutput = typeof JobState[keyof typeof JobState]
+
+export interface JobToCancel {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'id'?: (string);
+  'offset'?: (number);
+}
+
+export interface JobToCancelOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'id': (string);
+  'offset': (number);
+}
+
+export interface JobToFind {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'id'?: (string);
+}
+
+export interface JobToFindOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'id': (string);
+}
 
 export interface JoinGroupRequest {
   'groupId'?: (string);
@@ -2902,6 +3030,7 @@ export interface ProducePartitionResult {
   'onDisk'?: (boolean);
   'duplicate'?: (boolean);
   'currentLeader'?: (LeaderHint | null);
+  'duplicateJobs'?: (number)[];
 }
 
 export interface ProducePartitionResultOutput {
@@ -2917,6 +3046,7 @@ export interface ProducePartitionResultOutput {
   'onDisk': (boolean);
   'duplicate': (boolean);
   'currentLeader': (LeaderHintOutput | null);
+  'duplicateJobs': (number)[];
 }
 
 export interface ProduceRecordsRequest {

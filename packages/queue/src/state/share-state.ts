@@ -103,6 +103,17 @@ export function mergeBatches(
   return merged;
 }
 
+/** The batches are in offset order. */
+export function includesOffset(batches: readonly StateBatch[], offset: number): boolean {
+  let [low, high] = [0, batches.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (batches[middle]!.lastOffset < offset) low = middle + 1;
+    else high = middle;
+  }
+  return (batches[low]?.firstOffset ?? Infinity) <= offset;
+}
+
 /** Adds a batch to the end of a list, or extends the last one. */
 export function append(batches: StateBatch[], batch: StateBatch, startOffset = 0): void {
   if (batch.lastOffset < startOffset) return;

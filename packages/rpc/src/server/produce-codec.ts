@@ -200,6 +200,7 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseAn
     nested.bool(10, result.onDisk);
     nested.bool(11, result.duplicate);
     if (result.currentLeader !== undefined) writeLeaderHint(nested, 12, result.currentLeader);
+    if (result.duplicateJobs !== undefined) nested.packedInts(13, result.duplicateJobs);
     writer.message(1, nested);
   }
   writer.int(2, response.throttleMs);

@@ -19,7 +19,7 @@ export interface JobQueriesOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
-  readonly sharePartitions: Pick<SharePartitions, 'observe'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'observe'>;
   readonly schedules: Pick<Schedules, 'askWithin' | 'isUsed'>;
 }
 
@@ -78,7 +78,7 @@ export class JobQueries {
     if (isFailure(first)) return first;
     return {
       ok: true,
-      waiting: waiting + backlog.count,
+      waiting: waiting + backlog.count - jobs.cancelledCount,
       delayed,
       active: view.hasPausedDeadLetters ? active : active + dead,
       retrying,
@@ -127,14 +127,17 @@ export class JobQueries {
       const [isCommitted, filter] = [settings.isolationLevel === 'read_committed', settings.rules?.filter];
       return { partition, jobs, isCommitted, filter, isInspected, hasPausedDeadLetters, owner: records };
     }
+    const { leading } = partition;
+    const cancelled = groupId === partition.topic ? await sharePartitions.cancelledJobs?.(partition) : [];
+    if (isFailure(cancelled)) return failure('OFFSET_NOT_AVAILABLE', cancelled.message);
     return {
       partition,
-      jobs: JobStates.unread(partition.log.logStartOffset),
+      jobs: JobStates.unread(partition.log.logStartOffset, cancelled),
       isCommitted: true,
       filter: undefined,
       isInspected: true,
       hasPausedDeadLetters: false,
-      owner: partition.leading!,
+      owner: leading!,
     };
   }
 

@@ -6,6 +6,7 @@ import { serveBrokerBarriers } from '../broker-barrier.ts';
 import { BrokerLifecycle } from '../broker-lifecycle.ts';
 import { FullDisk } from '../full-disk.ts';
 import { InternalProducer } from '../internal-producer.ts';
+import { JobAdmission, JobIdMemory, JobIds } from '../job-ids/index.ts';
 import { InternalTopic } from '../coordinator/index.ts';
 import { GroupCoordinator, memberOverrides, shareResetOf, ShareStarts } from '../group/index.ts';
 import type { ProducerIds } from '../producer-ids.ts';
@@ -378,4 +379,33 @@ export function shareParts(
     onError,
   });
   return { sharePartitions, shareMembers, shareStates, shareStateCoordinator, shareActivator };
+}
+
+export function jobIdsOf(
+  { clock, codecs, failure }: NodePorts,
+  { config, lifecycle, shares }: NodeSettings,
+  parts: Pick<BrokerParts, 'metadata' | 'replicas' | 'self'> & ScheduleParts & ShareParts,
+): JobIds {
+  const { self, metadata, replicas, sharePartitions, schedules } = parts;
+  const jobIds = new JobIds({
+    self,
+    clock,
+    codecs,
+    replicas,
+    sharePartitions,
+    schedules,
+    forwarder: parts.scheduleForwarder,
+    states: parts.shareStates,
+    requests: metadata.peerRequests,
+    memory: new JobIdMemory(config.get('job.ids.max.bytes')),
+    image: () => metadata.image,
+    windowMs: (topic) => shares.settings(metadata.image, topic).deduplicationWindowMs,
+    readBarrier: () => metadata.readBarrier(lifecycle.requestTimeoutMs),
+    onFatal: (cause) =>
+      failure.raise(cause, 'the job IDs of a queue failed because of a bug; the process exits'),
+  });
+  sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
+  replicas.followLeaderships(jobIds);
+  replicas.useJobAdmission(new JobAdmission({ clock, codecs, jobIds }));
+  return jobIds;
 }

@@ -15,6 +15,7 @@ import type { FullDisk } from '../full-disk.ts';
 import { InternalTopic } from '../coordinator/index.ts';
 import { offsetsTopicSettings, type GroupCoordinator } from '../group/index.ts';
 import type { InternalProducer } from '../internal-producer.ts';
+import type { JobIds } from '../job-ids/index.ts';
 import type { MetadataNode } from '../metadata-node.ts';
 import { ProducerIds } from '../producer-ids.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
@@ -28,6 +29,7 @@ import {
   replicaManager,
   scheduleParts,
   shareParts,
+  jobIdsOf,
   transactionParts,
   type ScheduleParts,
   type ShareParts,
@@ -45,6 +47,7 @@ import { openMetadata } from './open-metadata.ts';
 /** The parts that only nodes with the broker role have. */
 export interface OpenBroker extends TransactionParts, ShareParts, ScheduleParts {
   readonly jobs: JobParts;
+  readonly jobIds: JobIds;
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIds;
   readonly internalProducer: InternalProducer;
@@ -171,6 +174,8 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     ...schedules,
   });
   parts.jobs = jobs;
+  const jobIds = jobIdsOf(ports, settings, { self, metadata, replicas, ...shares, ...schedules });
+  parts.jobIds = jobIds;
   observer.onBroker?.(replicas, groups);
   observer.onStage?.('opening the partitions');
   await replicas.start();
@@ -188,6 +193,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
       ...{ ...transactions, transactionsTopic, ...shares, ...schedules },
       internalProducer,
       jobs,
+      jobIds,
     },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };
@@ -230,6 +236,7 @@ async function shutDown(
   await groups?.close();
   parts.jobs?.deadLetters.close();
   await closeTransactions(transactions);
+  parts.jobIds?.close();
   await closeShares(shares);
   await closeSchedules(schedules);
   replicas?.drain();
@@ -274,6 +281,7 @@ class NodeParts {
   replicas: ReplicaManager | undefined;
   groups: GroupCoordinator | undefined;
   transactions: TransactionParts | undefined;
+  jobIds: JobIds | undefined;
   shares: ShareParts | undefined;
   schedules: ScheduleParts | undefined;
   jobs: JobParts | undefined;
@@ -298,6 +306,7 @@ class NodeParts {
     await this.groups?.close();
     this.jobs?.deadLetters.close();
     await closeTransactions(this.transactions);
+    this.jobIds?.close();
     await closeShares(this.shares);
     await closeSchedules(this.schedules);
     await this.replicas?.close();

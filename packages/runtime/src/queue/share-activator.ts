@@ -9,7 +9,7 @@ import type { PagedState, SharePartitionId } from '@tidemark/queue';
 import { batchedCalls, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import { requestKinds } from '../leader-requests.ts';
 import { PeriodicTask } from '../periodic-task.ts';
-import type { SharePartitions } from './share-partitions.ts';
+import { JOB_ID_STATE_GROUP, type SharePartitions } from './share-partitions.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
 import type { ShareStateCoordinator } from './share-state-coordinator.ts';
 
@@ -60,7 +60,7 @@ export class ShareActivator {
     const image = this.#options.image();
     for (const state of coordinator.states()) {
       const { id } = state;
-      const topic = image.topicById(id.topicId);
+      const topic = id.groupId === JOB_ID_STATE_GROUP ? undefined : image.topicById(id.topicId);
       if (topic === undefined || !hasWork(state, settings(id.groupId), topic)) continue;
       const canCall = image.allows('shareActivations') || topic.partitions[id.partition]?.leader === self;
       if (canCall) void this.#calls.callLeader(topic, id.partition, id);

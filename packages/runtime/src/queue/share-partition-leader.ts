@@ -25,6 +25,7 @@ import {
   type SharePartitionSettings,
   type SharePartitionStatus,
   type ShareSnapshot,
+  type StateBatch,
 } from '@tidemark/queue';
 import type { PartitionWatcher } from '../fetch-purgatory.ts';
 import type { Partition } from '../partition.ts';
@@ -53,6 +54,8 @@ export interface SharePartitionLeaderOptions {
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   readonly permits: PermitSource;
+  /** Reads the ranges of records that must never be delivered to this group. */
+  readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
   /** Whether the share partitions of this broker together have used up their memory. */
@@ -99,6 +102,12 @@ export interface ObservedRecords {
   readonly settings: ShareGroupSettings;
   readonly hasPausedDeadLetters: boolean;
 }
+
+/** Tells which records a group has finished. It may learn of later changes, or not. */
+export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
+
+/** `active`: a member has locked the record. */
+export type CancelOutcome = 'cancelled' | 'active' | 'finished';
 
 /** Records for a member, with the batches that contain them. */
 export interface Delivery {
@@ -348,6 +357,36 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.ended ?? { ok: true, records, settings: this.#groupSettings, hasPausedDeadLetters };
   }
 
+  async progress(): Promise<RecordProgress | Failure> {
+    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    return records;
+  }
+
+  /**
+   * Finishes a record that no member holds. `store` must make `cancelled` return it first. No member gets records in the meantime, so the
+   * outcome holds even if this broker fails before the state of the group is stored.
+   */
+  async cancel(offset: number, store: () => Promise<Failure | undefined>): Promise<CancelOutcome | Failure> {
+    const progress = await this.progress();
+    if (isFailure(progress)) return progress;
+    const records = this.#records!;
+    const outcome = await this.#inTurn(async (): Promise<CancelOutcome | Failure> => {
+      const unknown = this.#ended ?? records.checkKnown(offset);
+      if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
+      if (records.describe(offset).state === 'acquired') return 'active';
+      const failed = records.checkCancellation() ?? (await store());
+      if (failed !== undefined) return failed;
+      records.cancel(offset, offset);
+      this.#changed();
+      return 'cancelled';
+    });
+    return isFailure(outcome) ? outcome : ((await this.#stored()) ?? outcome);
+  }
+
   /** The member has not received these records. */
   takeBack(member: string, acquired: readonly AcquiredRange[]): void {
     this.#records?.takeBack(member, acquired);
@@ -468,10 +507,14 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
     const change = changeAtStart(state, partition.highWatermark, partition.log.logEndOffset);
     const failed = change && (await states.write(id, state, change, this.#pauses));
-    if (failed !== undefined) this.end(failed);
-    if (this.ended !== undefined) return this.ended;
+    const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
+    if (isFailure(cancelled)) this.end(cancelled);
+    if (isFailure(cancelled) || this.ended !== undefined) return this.ended;
     this.#records = new SharePartition(withChange(state, change), this.#settings, this.#time);
     this.#records.logStartMoved(partition.log.logStartOffset);
+    for (const { firstOffset, lastOffset } of cancelled) {
+      this.#records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
+    }
     this.#deadLetters = new PendingDeadLetters({
       ...{ records: this.#records, origin: { groupId: id.groupId, partition }, pauses: this.#pauses },
       ...{ writer: deadLetters, onFatal, topic: () => this.#deadLetterTopic, stored: () => this.#stored() },
@@ -479,7 +522,8 @@ export class SharePartitionLeader implements PartitionWatcher {
       onError: this.#options.onError,
     });
     partition.watch(this);
-    this.#changed();
+    if (cancelled.length > 0) this.#unlocked();
+    else this.#changed();
     return undefined;
   }
 

@@ -3,7 +3,13 @@
 // Contract: call `follow` before the replica manager opens its partitions.
 
 import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
-import type { Acknowledgement, Departure, SharePartitionId, SharePartitionStatus } from '@tidemark/queue';
+import type {
+  Acknowledgement,
+  Departure,
+  SharePartitionId,
+  SharePartitionStatus,
+  StateBatch,
+} from '@tidemark/queue';
 import type { LeadershipListener, Partition } from '../partition.ts';
 import { PeriodicTask } from '../periodic-task.ts';
 import type { LeadingReplica } from '../replica/leading-replica.ts';
@@ -16,8 +22,10 @@ import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
 import {
   SharePartitionLeader,
+  type CancelOutcome,
   type DescribedRecord,
   type ObservedRecords,
+  type RecordProgress,
 } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
 import { BROKER_MEMORY, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
@@ -39,6 +47,11 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
+
+/** No client can use this group ID. The job IDs of a partition store their state under it. */
+export const JOB_ID_STATE_GROUP = '';
+
+const NOT_STARTED: RecordProgress = { checkKnown: () => undefined, isFinished: () => false };
 
 /** The state of a partition that no member has used for this time is dropped from memory, in ms. */
 const IDLE_MS = 300_000;
@@ -66,6 +79,8 @@ export class SharePartitions implements LeadershipListener {
     filteredCount: new Map<string, number>(),
   };
   #memory = { isLow: false, checkedAtMs: -Infinity };
+  /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
+  cancelledJobs: ((partition: Partition) => Promise<readonly StateBatch[] | Failure>) | undefined;
   #unfollow: (() => void) | undefined;
 
   constructor(options: SharePartitionsOptions) {
@@ -101,6 +116,8 @@ export class SharePartitions implements LeadershipListener {
   /** Returns the partition as seen by the group, or why this broker cannot serve it. */
   find(groupId: string, address: PartitionAddress): SharePartitionLeader | Failure {
     const { replicas, settings, ...options } = this.#options;
+    if (groupId === JOB_ID_STATE_GROUP) return failure('INVALID_GROUP_ID', 'the group ID is empty');
+    const { cancelledJobs } = this;
     const partition = replicas.findPartition(address);
     if (isFailure(partition)) return partition;
     const refused = partition.checkLeader(undefined);
@@ -119,6 +136,7 @@ export class SharePartitions implements LeadershipListener {
         () => partition.settings.recordTtlMs,
       ),
       isMemoryLow: () => this.#isMemoryLow(),
+      cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
         for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);
@@ -195,6 +213,27 @@ export class SharePartitions implements LeadershipListener {
     }
   }
 
+  /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */
+  async progress(partition: Partition): Promise<RecordProgress | Failure> {
+    const leader = this.#queueOf(partition);
+    const progress = isFailure(leader) ? leader : await leader.progress();
+    return isFailure(progress) && progress.error === 'RESOURCE_NOT_FOUND' ? NOT_STARTED : progress;
+  }
+
+  /** Cancels a job of a queue, also if its group does not consume the partition yet. See `SharePartitionLeader.cancel`. */
+  async cancel(
+    partition: Partition,
+    offset: number,
+    store: () => Promise<Failure | undefined>,
+  ): Promise<CancelOutcome | Failure> {
+    const leader = this.#queueOf(partition);
+    const outcome = isFailure(leader) ? leader : await leader.cancel(offset, store);
+    if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
+    // Only a leader that is created from now on waits for `store`.
+    if (this.#led.get(partition)?.groups.has(partition.topic) === true) return outcome;
+    return (await store()) ?? 'cancelled';
+  }
+
   /** How long records stay locked for the member that has received them, in ms. */
   lockMs(groupId: string): number {
     return this.#options.settings(groupId).lockMs;
@@ -262,6 +301,10 @@ export class SharePartitions implements LeadershipListener {
     this.#led.clear();
     for (const leader of leaders) leader.end(closing);
     await this.#idle.close();
+  }
+
+  #queueOf({ topic, topicId, index }: Partition): SharePartitionLeader | Failure {
+    return this.find(topic, { topic, topicId, partition: index });
   }
 
   #leaders(): readonly SharePartitionLeader[] {

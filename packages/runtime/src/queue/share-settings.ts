@@ -21,6 +21,8 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
   readonly isolationLevel: IsolationLevel;
   /** `errors.deadletterqueue.topic.name`. Undefined: records that the group gives up are only counted. */
   readonly deadLetterTopic: TopicName | undefined;
+  /** `share.deduplication.window.ms` */
+  readonly deduplicationWindowMs: number;
   /** Undefined if the group gets all records as they are in the log. */
   readonly rules: RecordRules | undefined;
   /** `share.paused` */
@@ -70,6 +72,7 @@ export function shareGroupSettings(config: GroupConfig, hasPages: boolean): Shar
     retryDelayMs: (failures) => retryDelayMs(retries, failures),
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
+    deduplicationWindowMs: config.get('share.deduplication.window.ms'),
     rules: recordRules(config),
     isPaused: config.get('share.paused'),
     rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },

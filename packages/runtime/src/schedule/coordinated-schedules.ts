@@ -81,7 +81,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
 
   /** The key, value and headers of a waiting record, or the error of the read. */
   async payloadOf({ storedAt }: Pick<WaitingRecord, 'storedAt'>): Promise<Uint8Array | Failure> {
-    const payloads = await this.#payloads([storedAt]);
+    const payloads = await this.payloads([storedAt]);
     return isFailure(payloads) ? payloads : payloads[0]!;
   }
 
@@ -159,7 +159,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
       const read = async (): Promise<Uint8Array | Failure> => {
         if (!(await budget.take(sizeBytes))) return failure('NOT_COORDINATOR');
         takenBytes = sizeBytes;
-        const payloads = await this.#payloads(records.map(({ storedAt }) => storedAt));
+        const payloads = await this.payloads(records.map(({ storedAt }) => storedAt));
         return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
       };
       // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
@@ -188,7 +188,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
   }
 
   /** Reads records of this partition, each batch once if the offsets are consecutive. */
-  async #payloads(offsets: readonly number[]): Promise<readonly Uint8Array[] | Failure> {
+  async payloads(offsets: readonly number[]): Promise<readonly Uint8Array[] | Failure> {
     const { codecs, partition } = this.options;
     // The log has checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });

@@ -1,6 +1,7 @@
 // The scheduled records that this broker coordinates, in its partitions of `__schedules`.
 
 import {
+  failure,
   isFailure,
   partitionName,
   SCHEDULES_TOPIC,
@@ -11,7 +12,7 @@ import {
   type ProducerId,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import { checkExpiration } from '@tidemark/record';
+import { checkExpiration, jobHeaders } from '@tidemark/record';
 import {
   checkOwner,
   decodePayload,
@@ -47,6 +48,7 @@ type ResponseTo<T extends Request['type']> = Extract<
 >['response'];
 
 const MAX_LISTED = 1_000;
+const MAX_LISTED_BYTES = 4 * 1_024 * 1_024;
 /** Maximum size of the records that are being delivered at a time. After an outage, records of all partitions can be due. */
 const MAX_DELIVERING_BYTES = 8 * 1_024 * 1_024;
 
@@ -206,7 +208,49 @@ const answers: {
   },
   cancelRecurring: (served, request) =>
     ask<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
+  listJobs: async (served, { destination, fromOffset }) => {
+    const accepted = await committedPosition(served, destination);
+    const { shard } = served;
+    if (isFailure(accepted) || shard === undefined) return isFailure(accepted) ? accepted : RESIGNED;
+    let sizeBytes = 0;
+    const page = shard
+      .list(destination, fromOffset, MAX_LISTED)
+      .filter((record, at) => (sizeBytes += record.sizeBytes) <= MAX_LISTED_BYTES || at === 0);
+    const records = [...page, ...shard.delivering(destination)];
+    const payloads = await served.payloads(records.map(({ storedAt }) => storedAt));
+    if (isFailure(payloads)) return payloads;
+    const jobs = records.flatMap(({ offset }, at) => {
+      const job = jobHeaders(decodePayload(payloads[at]!).headers);
+      return job === undefined ? [] : [{ ...job, offset: offset as Offset }];
+    });
+    // A record that is missing here may come back if its cancellation is not committed.
+    const confirmed = await committedPosition(served, destination);
+    const nextOffset = (page.length === 0 ? -1 : page.at(-1)!.offset + 1) as Offset;
+    return isFailure(confirmed) ? confirmed : { jobs, nextOffset, accepted };
+  },
+  areWaiting: async (served, { destination, offsets }) => {
+    const accepted = await committedPosition(served, destination);
+    const { shard } = served;
+    if (isFailure(accepted) || shard === undefined) return isFailure(accepted) ? accepted : RESIGNED;
+    const delivering = new Set(shard.delivering(destination).map(({ offset }) => offset));
+    const areWaiting = offsets.map(
+      (offset) => delivering.has(offset) || shard.find(destination, offset) !== undefined,
+    );
+    const confirmed = areWaiting.includes(false) ? await committedPosition(served, destination) : accepted;
+    return isFailure(confirmed) ? confirmed : { areWaiting, accepted };
+  },
 };
+
+const RESIGNED = failure('NOT_COORDINATOR');
+
+/** Resolves with the offset of the last accepted control record when the state of the shard is committed. */
+async function committedPosition(
+  served: CoordinatedSchedules,
+  destination: Destination,
+): Promise<Offset | Failure> {
+  const response = await ask<'accept'>(served, { type: 'accept', destination, records: [] });
+  return response.ok ? response.accepted.offset : response;
+}
 
 async function ask<T extends Request['type']>(
   served: CoordinatedSchedules,

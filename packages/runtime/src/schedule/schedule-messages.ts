@@ -112,6 +112,23 @@ const codecs = {
     request: struct({ destination, name: text, requester }),
     answer: struct({ result: text }),
   },
+  /**
+   * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page. `accepted`: the offset of the last
+   * control record that was accepted before. Only with the format `jobIds`, like the next one.
+   */
+  listJobs: {
+    request: struct({ destination, fromOffset: offset }),
+    answer: struct({
+      jobs: listOf(struct({ offset, id: text, owner: text })),
+      nextOffset: offset,
+      accepted: offset,
+    }),
+  },
+  /** Whether each record waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
+  areWaiting: {
+    request: struct({ destination, offsets: listOf(offset) }),
+    answer: struct({ areWaiting: listOf(flag), accepted: offset }),
+  },
 } as const;
 
 type Codecs = typeof codecs;
@@ -130,6 +147,8 @@ const calls: readonly ScheduleCall[] = [
   'repeat',
   'cancelRecurring',
   'count',
+  'listJobs',
+  'areWaiting',
 ];
 
 /** A request with its type. */

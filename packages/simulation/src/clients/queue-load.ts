@@ -11,6 +11,7 @@ import {
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
+import { JobIdLoad } from './job-id-load.ts';
 import { QueueHistory } from './queue-history.ts';
 import { QueueWorker } from './queue-worker.ts';
 import { STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
@@ -41,6 +42,8 @@ export interface QueueLoadOptions {
   readonly hasShortJobs?: boolean;
   /** Whether retention removes jobs as soon as the group has finished them. Default: false. */
   readonly hasRetention?: boolean;
+  /** See `JobIdLoad`. */
+  readonly hasJobIds?: boolean;
 }
 
 type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
@@ -65,6 +68,7 @@ export class QueueLoad {
   readonly #topics: TopicChanges;
   readonly #writer: TopicWriter;
   readonly #workers: QueueWorker[] = [];
+  readonly #jobIds: JobIdLoad | undefined;
   #stuckJob: StuckJobGroup | undefined;
   #starts = 0;
   #isCalm = false;
@@ -86,6 +90,7 @@ export class QueueLoad {
     this.#topics = new TopicChanges(world, network, [JOBS, DEAD], partitions, prng.fork('topics'));
     const writer = prng.fork('writer');
     this.#writer = new TopicWriter(world, network, this.#history, JOBS, writer, keys > 0 ? keyOf : undefined);
+    if (options.hasJobIds === true) this.#jobIds = new JobIdLoad(world, network, prng.fork('job IDs'));
     const { largeOneIn } = options;
     if (largeOneIn !== undefined)
       this.#writer.padding = (number) => (number % largeOneIn === 0 ? PADDING : '');
@@ -93,7 +98,12 @@ export class QueueLoad {
 
   /** The names of the client processes. */
   get clients(): readonly string[] {
-    return [...this.#workers.map(({ name }) => name), this.#writer.name, AUDITOR];
+    return [
+      ...this.#workers.map(({ name }) => name),
+      this.#writer.name,
+      AUDITOR,
+      ...(this.#jobIds?.clients ?? []),
+    ];
   }
 
   get deliveries(): number {
@@ -107,6 +117,7 @@ export class QueueLoad {
 
   calm(): void {
     this.#isCalm = true;
+    this.#jobIds?.calm();
     void this.#topics.settle(false);
     this.#writer.finish(Array.from({ length: this.#options.partitions }, (_, partition) => partition));
   }
@@ -116,7 +127,7 @@ export class QueueLoad {
     if (!this.#writer.isDone) return `an acknowledgement for ${JOBS} (${this.#writer.lastFailure})`;
     const blocked = this.#isLimited ? this.#missingSmall() : undefined;
     if (blocked !== undefined) return `${blocked}, while the dead-letter topic rejects larger jobs`;
-    return this.#history.missing ?? this.#stuckJob?.missing ?? this.#unfinished();
+    return this.#history.missing ?? this.#stuckJob?.missing ?? this.#jobIds?.missing ?? this.#unfinished();
   }
 
   check(): void {
@@ -133,6 +144,7 @@ export class QueueLoad {
     });
     const alter: Alter = (resource, changes) => this.#alter(process, admin, { resource, changes });
     await this.#configure(alter);
+    void this.#jobIds?.start((name, changes) => alter({ type: 'group', name }, changes));
     if (this.#options.hasStuckJob === true) {
       await alter({ type: 'group', name: STUCK_JOB_GROUP }, STUCK_JOB_SETTINGS);
       this.#stuckJob = new StuckJobGroup(this.#world, {

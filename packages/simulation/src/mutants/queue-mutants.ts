@@ -115,6 +115,27 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: '(groupId) => startOffsets.get(groupId) ?? Infinity',
     expected: ['unfinished-job-deleted'],
   },
+  {
+    name: 'two partitions claim the same job ID at the same time',
+    file: 'runtime/dist/job-ids/job-ids.js',
+    find: 'claimant === -1 || claimant === index ?',
+    replace: 'true ?',
+    expected: ['job-id-taken-twice'],
+  },
+  {
+    name: 'a new leader does not read the job IDs in its log',
+    file: 'runtime/dist/job-ids/partition-jobs.js',
+    find: 'let next = this.#state.startOffset;',
+    replace: 'let next = endOffset;',
+    expected: ['job-id-taken-twice'],
+  },
+  {
+    name: 'a share group gets the job IDs that were cancelled before it began',
+    file: 'runtime/dist/queue/share-partitions.js',
+    find: 'groupId === partition.topic ?',
+    replace: 'false ?',
+    expected: ['cancelled-job-started'],
+  },
 ];
 
 export const queueMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'queue' }));

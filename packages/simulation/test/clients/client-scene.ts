@@ -67,6 +67,18 @@ export class ClientScene {
     for (const address of this.network.addresses) this.network.cut(name, address);
   }
 
+  /** Kills all brokers at once, and starts them again. */
+  async restartBrokers(): Promise<void> {
+    for (const host of this.#world.hosts) host.end('kill');
+    await this.pause(100);
+    for (const host of this.#world.hosts) host.start();
+  }
+
+  /** Calls `listener` in the turn in which records of a partition are committed, before any response to them is sent. */
+  onCommitted(listener: (topic: string, partition: number) => void): void {
+    this.#world.onCommitted(listener);
+  }
+
   pause(ms: number): Promise<void> {
     return this.main.pause(ms);
   }

@@ -225,7 +225,7 @@ describe('a queue', () => {
       expect(() => tidemark.queue('jobs', { attempts: 0 })).to.throw('from 1 to 100');
       expect(() => tidemark.queue('a:b')).to.throw('the name of the queue');
       expect(() => queue.process(() => 1, { concurency: 2 } as never)).to.throw('did you mean concurrency?');
-      expect(await failureOf(queue.add(1, { id: 'a' } as never))).to.contain('jobs have no IDs');
+      expect(await failureOf(queue.add(1, { jobId: 'a' } as never))).to.contain('use id');
       expect(await failureOf(queue.add(1, { priority: 10 }))).to.contain('from 0 to 9');
       expect(() => connect('host:1', { config: { linger: 5 } as never })).to.throw('INVALID_CONFIG');
     }),

@@ -57,7 +57,7 @@ async function deny(scene: ClientScene, operation: string): Promise<void> {
 }
 
 /** The process warnings during `work`. */
-async function warningsOf(work: () => Promise<void>): Promise<string> {
+async function warningsOf(work: () => Promise<unknown>): Promise<string> {
   const original = process.emitWarning.bind(process);
   const warnings: unknown[] = [];
   process.emitWarning = (warning) => void warnings.push(warning);

@@ -115,6 +115,7 @@ export function produceAnswerOf(
     inSyncReplicas: receipt?.inSyncReplicas ?? [],
     onDisk: receipt?.onDisk ?? false,
     duplicate: receipt?.duplicate ?? false,
+    ...(receipt?.duplicateJobs && { duplicateJobs: receipt.duplicateJobs }),
     ...(outcome?.leaderHint === undefined ? {} : { currentLeader: outcome.leaderHint }),
   };
 }

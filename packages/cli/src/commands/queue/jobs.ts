@@ -1,4 +1,4 @@
-// Implements `tidemark queue jobs`, `resend` and `discard`.
+// Implements `tidemark queue jobs`, `find`, `cancel`, `resend` and `discard`.
 import { jobStates, type JobState, type StoredJob } from '@tidemark/client';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
@@ -88,6 +88,49 @@ export async function listJobs(
   );
   return undefined;
 }
+
+export async function findJob(
+  context: CommandContext,
+  [queue = '', id = '']: readonly string[],
+): Promise<undefined> {
+  const job = await withAdmin(context.cluster, async (admin) => {
+    await admin.describeTopic(queue);
+    return admin.jobIds.find(queue, id);
+  });
+  if (job === undefined) throw noSuchJob(queue, id);
+  const row = jobRow(job);
+  const { width: terminalWidth } = terminalSize(context.io);
+  const table = () => [renderList('table', [row], columns, { terminalWidth })];
+  await write(context.io.stdout, renderDocument(context.output ?? 'table', row, table));
+  return undefined;
+}
+
+export async function cancelJob(
+  context: CommandContext,
+  [queue = '', id = '']: readonly string[],
+): Promise<undefined> {
+  const outcome = await withAdmin(context.cluster, async (admin) => {
+    await admin.describeTopic(queue);
+    return admin.jobIds.cancel(queue, id);
+  });
+  if (outcome === 'not-found') throw noSuchJob(queue, id);
+  if (outcome !== 'cancelled') {
+    const why = outcome === 'active' ? 'a worker is running it' : 'it is finished';
+    throw new CommandFailure(`job ${id} of ${queue} was not cancelled: ${why}`);
+  }
+  const text = `cancelled job ${id} of ${queue}\n`;
+  await write(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', { queue, id, outcome }, () => [text]),
+  );
+  return undefined;
+}
+
+const noSuchJob = (queue: string, id: string): CommandFailure =>
+  new CommandFailure(`${queue} has no unfinished job with the ID ${id}`, {
+    exitCode: exitCodes.notFound,
+    hint: `it may be completed or cancelled; list the jobs with \`tidemark queue jobs ${queue}\``,
+  });
 
 export const resendJobs = (
   context: CommandContext,

@@ -78,6 +78,10 @@ export const checkerNames = [
   'share-state-too-large',
   /** Retention has removed a record from a replica although a group in `share.retention.groups` had not finished it. */
   'unfinished-job-deleted',
+  /** Two jobs with the same ID were accepted or started, although neither was cancelled. */
+  'job-id-taken-twice',
+  /** A job was started after its cancellation was confirmed. */
+  'cancelled-job-started',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */

@@ -142,12 +142,13 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     keys: [0, 0, 3][prng.below(3)]!,
     largeOneIn: prng.chance(2) ? 3 : undefined,
   };
-  // In a third, another third and a quarter of the runs.
+  // In a third of the runs each, and in a quarter.
   const { pauseMs } = options;
   return {
     ...options,
     hasStuckJob: pauseMs % 3 === 0,
     hasRetention: pauseMs % 3 === 1,
+    hasJobIds: pauseMs % 3 === 2,
     hasShortJobs: pauseMs % 4 === 0,
   };
 }

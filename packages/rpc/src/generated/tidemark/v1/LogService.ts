@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { CancelJobsRequest as _tidemark_v1_CancelJobsRequest, CancelJobsRequestOutput as _tidemark_v1_CancelJobsRequestOutput } from '@tidemark/messages';
+import type { CancelJobsResponse as _tidemark_v1_CancelJobsResponse, CancelJobsResponseOutput as _tidemark_v1_CancelJobsResponseOutput } from '@tidemark/messages';
 import type { CloseDeadLettersRequest as _tidemark_v1_CloseDeadLettersRequest, CloseDeadLettersRequestOutput as _tidemark_v1_CloseDeadLettersRequestOutput } from '@tidemark/messages';
 import type { CloseDeadLettersResponse as _tidemark_v1_CloseDeadLettersResponse, CloseDeadLettersResponseOutput as _tidemark_v1_CloseDeadLettersResponseOutput } from '@tidemark/messages';
 import type { CountJobsRequest as _tidemark_v1_CountJobsRequest, CountJobsRequestOutput as _tidemark_v1_CountJobsRequestOutput } from '@tidemark/messages';
@@ -14,6 +16,8 @@ import type { FetchRequest as _tidemark_v1_FetchRequest, FetchRequestOutput as _
 import type { FetchResponse as _tidemark_v1_FetchResponse, FetchResponseOutput as _tidemark_v1_FetchResponseOutput } from '@tidemark/messages';
 import type { FetchStreamRequest as _tidemark_v1_FetchStreamRequest, FetchStreamRequestOutput as _tidemark_v1_FetchStreamRequestOutput } from '@tidemark/messages';
 import type { FetchStreamResponse as _tidemark_v1_FetchStreamResponse, FetchStreamResponseOutput as _tidemark_v1_FetchStreamResponseOutput } from '@tidemark/messages';
+import type { FindJobsRequest as _tidemark_v1_FindJobsRequest, FindJobsRequestOutput as _tidemark_v1_FindJobsRequestOutput } from '@tidemark/messages';
+import type { FindJobsResponse as _tidemark_v1_FindJobsResponse, FindJobsResponseOutput as _tidemark_v1_FindJobsResponseOutput } from '@tidemark/messages';
 import type { InitProducerIdRequest as _tidemark_v1_InitProducerIdRequest, InitProducerIdRequestOutput as _tidemark_v1_InitProducerIdRequestOutput } from '@tidemark/messages';
 import type { InitProducerIdResponse as _tidemark_v1_InitProducerIdResponse, InitProducerIdResponseOutput as _tidemark_v1_InitProducerIdResponseOutput } from '@tidemark/messages';
 import type { ListDeadLettersRequest as _tidemark_v1_ListDeadLettersRequest, ListDeadLettersRequestOutput as _tidemark_v1_ListDeadLettersRequestOutput } from '@tidemark/messages';
@@ -42,6 +46,8 @@ import type { ShareStreamRequest as _tidemark_v1_ShareStreamRequest, ShareStream
 import type { ShareStreamResponse as _tidemark_v1_ShareStreamResponse, ShareStreamResponseOutput as _tidemark_v1_ShareStreamResponseOutput } from '@tidemark/messages';
 
 export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
+  CancelJobs: grpc.handleUnaryCall<_tidemark_v1_CancelJobsRequestOutput, _tidemark_v1_CancelJobsResponse>;
+  
   CloseDeadLetters: grpc.handleUnaryCall<_tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponse>;
   
   CountJobs: grpc.handleUnaryCall<_tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponse>;
@@ -53,6 +59,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   Fetch: grpc.handleUnaryCall<_tidemark_v1_FetchRequestOutput, _tidemark_v1_FetchResponse>;
   
   FetchStream: grpc.handleBidiStreamingCall<_tidemark_v1_FetchStreamRequestOutput, _tidemark_v1_FetchStreamResponse>;
+  
+  FindJobs: grpc.handleUnaryCall<_tidemark_v1_FindJobsRequestOutput, _tidemark_v1_FindJobsResponse>;
   
   InitProducerId: grpc.handleUnaryCall<_tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponse>;
   
@@ -83,12 +91,14 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface LogServiceDefinition extends grpc.ServiceDefinition {
+  CancelJobs: MethodDefinition<_tidemark_v1_CancelJobsRequest, _tidemark_v1_CancelJobsResponse, _tidemark_v1_CancelJobsRequestOutput, _tidemark_v1_CancelJobsResponseOutput>
   CloseDeadLetters: MethodDefinition<_tidemark_v1_CloseDeadLettersRequest, _tidemark_v1_CloseDeadLettersResponse, _tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponseOutput>
   CountJobs: MethodDefinition<_tidemark_v1_CountJobsRequest, _tidemark_v1_CountJobsResponse, _tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponseOutput>
   DeleteRecords: MethodDefinition<_tidemark_v1_DeleteRecordsRequest, _tidemark_v1_DeleteRecordsResponse, _tidemark_v1_DeleteRecordsRequestOutput, _tidemark_v1_DeleteRecordsResponseOutput>
   DescribeReaders: MethodDefinition<_tidemark_v1_DescribeReadersRequest, _tidemark_v1_DescribeReadersResponse, _tidemark_v1_DescribeReadersRequestOutput, _tidemark_v1_DescribeReadersResponseOutput>
   Fetch: MethodDefinition<_tidemark_v1_FetchRequest, _tidemark_v1_FetchResponse, _tidemark_v1_FetchRequestOutput, _tidemark_v1_FetchResponseOutput>
   FetchStream: MethodDefinition<_tidemark_v1_FetchStreamRequest, _tidemark_v1_FetchStreamResponse, _tidemark_v1_FetchStreamRequestOutput, _tidemark_v1_FetchStreamResponseOutput>
+  FindJobs: MethodDefinition<_tidemark_v1_FindJobsRequest, _tidemark_v1_FindJobsResponse, _tidemark_v1_FindJobsRequestOutput, _tidemark_v1_FindJobsResponseOutput>
   InitProducerId: MethodDefinition<_tidemark_v1_InitProducerIdRequest, _tidemark_v1_InitProducerIdResponse, _tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponseOutput>
   ListDeadLetters: MethodDefinition<_tidemark_v1_ListDeadLettersRequest, _tidemark_v1_ListDeadLettersResponse, _tidemark_v1_ListDeadLettersRequestOutput, _tidemark_v1_ListDeadLettersResponseOutput>
   ListJobs: MethodDefinition<_tidemark_v1_ListJobsRequest, _tidemark_v1_ListJobsResponse, _tidemark_v1_ListJobsRequestOutput, _tidemark_v1_ListJobsResponseOutput>

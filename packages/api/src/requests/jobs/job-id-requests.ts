@@ -1,0 +1,34 @@
+// What the requests about job IDs have in common.
+
+import { isFailure, type Failure } from '@tidemark/core';
+import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
+import type { Partition } from '@tidemark/runtime';
+import type { BrokerContext } from '../../node.ts';
+import { checkAddress, type WirePartition } from '../partitions.ts';
+
+const MAX_JOBS = 1_000;
+
+/** Calls `handle` for each job whose partition is on this broker. Throws `MalformedRequest`. */
+export function forEachJob<Wire extends WirePartition, Fields extends object>(
+  { replicas }: BrokerContext,
+  jobs: readonly Wire[],
+  handle: (wire: Wire, partition: Partition) => Promise<Fields | Failure>,
+): Promise<(WirePartition & (Fields | { readonly error: ErrorDetail }))[]> {
+  if (jobs.length > MAX_JOBS) {
+    throw new MalformedRequest(`the request has ${jobs.length} jobs, above the limit of ${MAX_JOBS}`);
+  }
+  return Promise.all(
+    jobs.map(async (wire) => {
+      const address = checkAddress(wire);
+      const found = isFailure(address) ? address : replicas.findPartition(address);
+      const fields = isFailure(found) ? found : await handle(wire, found);
+      const { topic, topicId } = isFailure(found) ? wire : found;
+      return {
+        topic,
+        topicId,
+        partition: wire.partition,
+        ...(isFailure(fields) ? { error: failureDetail(fields) } : fields),
+      };
+    }),
+  );
+}

@@ -1,0 +1,132 @@
+// Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
+import { inspect } from 'node:util';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
+import { logService } from '@tidemark/rpc';
+import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import { pause } from '../pause.ts';
+import type { Admin } from './admin.ts';
+import type { JobLocation, StoredJob } from './job-types.ts';
+import { delayedJob } from './stored-jobs.ts';
+
+/**
+ * - `cancelled`: the job will not start again, and its ID is free.
+ * - `active`: a worker has the job. Nothing was changed, so the job is repeated if it fails.
+ * - `finished`: the job was completed or has become a dead letter. Its ID stays taken until the window has passed.
+ * - `not-found`: no job has this ID. It was never added, was cancelled earlier, or is finished and its window has passed.
+ */
+export type CancelJobOutcome = 'cancelled' | 'active' | 'finished' | 'not-found';
+
+export interface LocatedJob extends JobLocation {
+  /** The job is a scheduled record. It gets another offset when it is due. */
+  readonly isDelayed: boolean;
+}
+
+const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
+  CANCEL_JOB_OUTCOME_CANCELLED: 'cancelled',
+  CANCEL_JOB_OUTCOME_ACTIVE: 'active',
+  CANCEL_JOB_OUTCOME_FINISHED: 'finished',
+};
+
+const DELIVERY_PAUSE_MS = 20;
+
+/** Throws INVALID_REQUEST. */
+export function requireJobId(id: unknown): void {
+  const fault = typeof id === 'string' ? jobIdFault(id) : `is ${inspect(id)}; pass a string`;
+  if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
+}
+
+export class JobIdCalls {
+  readonly #admin: Admin;
+  readonly #calls: LeaderCalls;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+
+  constructor(admin: Admin, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
+    this.#admin = admin;
+    this.#calls = calls;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** The unfinished job with this ID, or else the latest dead one. Needs the permissions of `Admin.jobs.list`. */
+  async find(topic: string, id: string): Promise<StoredJob | undefined> {
+    const endMs = this.#clock.monotonicMs() + this.#timeoutMs;
+    for (;;) {
+      const job = await this.locate(topic, id);
+      if (job?.isDelayed !== true) {
+        return (job && (await this.#admin.jobs.get(topic, { record: job }))) ?? this.#findDead(topic, id);
+      }
+      const [record] = await this.#admin.schedules.list(job, {
+        fromOffset: job.offset,
+        maxCount: 1,
+        includeContent: true,
+      });
+      if (record?.offset === job.offset) return delayedJob(record, record.content!, record.deliverAtMs);
+      if (this.#clock.monotonicMs() >= endMs) {
+        throw new TidemarkError(
+          'REQUEST_TIMED_OUT',
+          `job ${JSON.stringify(id)} is due, but its delivery to ${topic} has not finished`,
+        );
+      }
+      await pause(this.#clock, DELIVERY_PAUSE_MS);
+    }
+  }
+
+  /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */
+  async locate(topic: string, id: string): Promise<LocatedJob | undefined> {
+    requireJobId(id);
+    const jobs = [{ topic, partition: 0, id }];
+    const [result] = await this.#calls.call(
+      jobs,
+      (channel, _jobs, timeoutMs) => channel.unary(logService.FindJobs, { jobs }, { timeoutMs }),
+      this.#timeoutMs,
+    );
+    const { topicId, job } = result!;
+    return job === null
+      ? undefined
+      : { topic, topicId, partition: job.partition, offset: job.offset, isDelayed: job.delayed };
+  }
+
+  /** Requires to have added the job, or permission to delete the records of the topic. */
+  async cancel(topic: string, id: string): Promise<CancelJobOutcome> {
+    for (;;) {
+      const job = await this.locate(topic, id);
+      if (job === undefined) return 'not-found';
+      const jobs = [{ topic, topicId: job.topicId, partition: job.partition, offset: job.offset, id }];
+      const [result] = await this.#calls.call(
+        jobs,
+        (channel, _jobs, timeoutMs) => channel.unary(logService.CancelJobs, { jobs }, { timeoutMs }),
+        this.#timeoutMs,
+      );
+      const outcome = OUTCOMES[result!.outcome];
+      if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
+      // Either the job has become due, or a former leader has cancelled it and its response was lost.
+      if ((await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
+    }
+  }
+
+  /** Searches the dead-letter topic from its first open dead letter on. */
+  async #findDead(queue: string, id: string): Promise<StoredJob | undefined> {
+    const { jobs, deadLetters } = this.#admin;
+    const selectors = [`"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`];
+    let latest: StoredJob | undefined;
+    for (const letters of await jobs.deadLetterPartitions(queue)) {
+      const { offsets, endOffset } = await deadLetters.listOpen(letters, { maxCount: 1 });
+      for (let fromOffset = offsets[0] ?? endOffset; fromOffset < endOffset;) {
+        const { topic, partition } = letters;
+        const found = await this.#admin.searchRecords({ topic, partition, fromOffset, endOffset, selectors });
+        for (const record of found.records) {
+          const job = await jobs.get(queue, { record });
+          if (
+            job !== undefined &&
+            (latest?.record.partition === partition || job.ageMs <= (latest?.ageMs ?? Infinity))
+          )
+            latest = job;
+        }
+        fromOffset = found.nextOffset;
+      }
+    }
+    return latest;
+  }
+}
