@@ -75,7 +75,8 @@ export class JobCalls {
         dead: after.reduce((total, { openCount }) => total + openCount, sum('dead')),
       };
       const oldestMs = Math.min(...found.map((each) => each.oldestWaitingTimestampMs ?? Infinity));
-      const isExact = isStable && [...found, ...after].every(({ isUpperBound }) => !isUpperBound);
+      const isCountedOnce = isStable || counts.waiting + counts.active + counts.retrying === 0;
+      const isExact = isCountedOnce && [...found, ...after].every(({ isUpperBound }) => !isUpperBound);
       return {
         counts: isExact ? counts : { ...counts, isUpperBound: true },
         oldestWaitingAgeMs:
