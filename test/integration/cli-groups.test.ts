@@ -173,6 +173,7 @@ describe('tidemark group and consume -g', function () {
     const tidemark = connect(server.address, { onError: () => undefined });
     const queue = tidemark.queue('letters');
     await queue.add('hello', { id: 'letter-1' });
+    expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);
     queue.process(() => Promise.reject(new UnrecoverableError('no stamp')));
     await eventually('a dead job', 60_000, async () => (await queue.counts()).dead || undefined);
     await tidemark.close();

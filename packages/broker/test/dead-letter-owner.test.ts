@@ -31,6 +31,9 @@ describe('the owner of a dead-letter topic', function () {
   });
   after(() => secured.stop());
 
+  const metrics = async (): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${secured.port('HTTP')}/metrics`)).text();
+
   let memberEpoch = 0;
   async function reject(): Promise<void> {
     const { admin } = secured;
@@ -129,11 +132,23 @@ describe('the owner of a dead-letter topic', function () {
     expect((await close(true)).closedOffsets).to.deep.equal([0]);
 
     await eventually(async () => {
-      const page = await (await fetch(`http://127.0.0.1:${secured.port('HTTP')}/metrics`)).text();
+      const page = await metrics();
       const hasAge = /^tidemark_queue_oldest_waiting_job_age_seconds\{group="workers"\} [\d.]*[1-9]/m.test(
         page,
       );
       return hasAge && page.includes('tidemark_queue_jobs{group="workers",state="waiting"} 1\n');
     });
+  });
+
+  it('reports the jobs of a queue before its first worker', async () => {
+    const topics = [{ name: 'idle', partitionCount: 1, configs: { 'share.retention.groups': 'idle' } }];
+    await secured.admin.call(adminService.CreateTopics, { topics });
+    const partitions = [{ topic: 'idle', partition: 0, batches: batchOf(['a', 'b']) }];
+    await eventually(
+      async () => (await secured.admin.call(logService.Produce, { partitions })).results[0]!.error === null,
+    );
+    await eventually(async () =>
+      (await metrics()).includes('tidemark_queue_jobs{group="idle",state="waiting"} 2\n'),
+    );
   });
 });

@@ -21,7 +21,7 @@ export function declareQueue(host: Host, program: Command): void {
       .addHelpText(
         'after',
         `
-A queue is a topic and the share group with the same name. It is listed once it has had a worker.`,
+A queue is a topic and the share group with the same name.`,
       ),
     async () => (await load()).listQueues,
   );

@@ -2,8 +2,15 @@
 //
 // Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that cannot be counted is left out.
 
-import { isFailure, type BrokerId, type Clock, type PartitionIndex } from '@tidemark/core';
-import type { MetadataImage } from '@tidemark/controller';
+import {
+  isFailure,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  type BrokerId,
+  type Clock,
+  type PartitionIndex,
+} from '@tidemark/core';
+import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import type { SharePartitions } from '../queue/index.ts';
 import type { PartitionAddress } from '../requests.ts';
 import type { DeadLetterIndexes } from './dead-letter-indexes.ts';
@@ -28,6 +35,11 @@ export interface GroupJobs {
   dead: number;
   /** The timestamp of the oldest waiting job. Infinity if there is none. */
   oldestWaitingMs: number;
+}
+
+interface GroupPartition {
+  readonly groupId: string;
+  readonly address: PartitionAddress;
 }
 
 const WAIT_MS = 1_000;
@@ -60,7 +72,7 @@ export class JobMetrics {
   }
 
   async #count(): Promise<void> {
-    const { clock, sharePartitions, queries, deadLetters } = this.#options;
+    const { clock, queries, deadLetters } = this.#options;
     const groups = new Map<string, GroupJobs>();
     const tasks: (() => Promise<void>)[] = [];
     const plan = (groupId: string, count: (sum: GroupJobs, deadlineMs: number) => Promise<void>): void => {
@@ -69,7 +81,7 @@ export class JobMetrics {
       groups.set(groupId, sum);
       tasks.push(() => count(sum, clock.monotonicMs() + READ_MS));
     };
-    for (const { groupId, address } of sharePartitions.served()) {
+    for (const { groupId, address } of this.#queuePartitions()) {
       plan(groupId, async (sum, deadlineMs) => {
         const jobs = await queries.count(groupId, address, deadlineMs);
         if (isFailure(jobs)) return;
@@ -93,18 +105,32 @@ export class JobMetrics {
     this.#latest = groups;
   }
 
-  *#deadLetterPartitions(): Generator<{ readonly groupId: string; readonly address: PartitionAddress }> {
-    const { self, deadLetters } = this.#options;
+  /** A queue of `connect()` is known before its first worker, because its topic keeps records for the group with the same name. */
+  *#queuePartitions(): Generator<GroupPartition> {
+    const { image, sharePartitions } = this.#options;
+    const queues = new Set<string>();
+    for (const topic of image().topics()) {
+      if (!retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG)).includes(topic.name)) continue;
+      queues.add(topic.name);
+      yield* this.#led(topic.name, topic);
+    }
+    for (const each of sharePartitions.served()) {
+      if (each.groupId !== each.address.topic || !queues.has(each.groupId)) yield each;
+    }
+  }
+
+  *#deadLetterPartitions(): Generator<GroupPartition> {
     const image = this.#options.image();
     for (const groupId of image.configuredGroups()) {
-      const topic = image.topicByName(deadLetters.topicOf(groupId));
-      for (const [index, { leader }] of topic?.partitions.entries() ?? []) {
-        if (leader !== self) continue;
-        yield {
-          groupId,
-          address: { topic: undefined, topicId: topic!.id, partition: index as PartitionIndex },
-        };
-      }
+      const topic = image.topicByName(this.#options.deadLetters.topicOf(groupId));
+      if (topic !== undefined) yield* this.#led(groupId, topic);
+    }
+  }
+
+  *#led(groupId: string, { name, id, partitions }: TopicImage): Generator<GroupPartition> {
+    for (const [index, { leader }] of partitions.entries()) {
+      if (leader !== this.#options.self) continue;
+      yield { groupId, address: { topic: name, topicId: id, partition: index as PartitionIndex } };
     }
   }
 }

@@ -35,12 +35,6 @@ const counts = (some: Partial<JobCounts>): JobCounts => ({
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 const dataOf = (jobs: readonly { readonly data: unknown }[]): unknown[] => jobs.map(({ data }) => data);
 
-async function restartBrokers(scene: ClientScene): Promise<void> {
-  for (const host of scene.hosts) host.end('kill');
-  await scene.pause(100);
-  for (const host of scene.hosts) host.start();
-}
-
 /** Adds these jobs, and lets them die. */
 async function kill<T>(scene: ClientScene, queue: Queue<T>, jobs: readonly T[]): Promise<void> {
   await Promise.all(jobs.map((job) => queue.add(job)));
@@ -124,7 +118,7 @@ describe('the jobs of a queue', () => {
       expect(retrying).to.deep.include({ data: 'failing', key: 'ann', attempts: 1, worker: active!.worker });
       expect(retrying!.lastError).to.contain('no route');
       expect(await failureOf(queue.resend(retrying!))).to.contain('is not dead');
-      await restartBrokers(scene);
+      await scene.restartBrokers();
       expect(await queue.counts()).to.deep.equal(expected);
       expect(dataOf(await queue.list('waiting'))).to.deep.equal(['behind', 'usual', 'usual', 'usual']);
     }),
@@ -167,7 +161,7 @@ describe('a dead job', () => {
       await kill(scene, other!, [3]);
       const [first] = await one!.list('dead');
       expect([await other!.discard(first!), await one!.discard(first!)]).to.deep.equal([false, true]);
-      await restartBrokers(scene);
+      await scene.restartBrokers();
       expect(dataOf(await one!.list('dead'))).to.deep.equal([3 - first!.data!]);
       expect(await one!.discardAll()).to.equal(1);
       expect([await one!.counts(), await other!.counts()]).to.deep.equal([counts({}), counts({ dead: 1 })]);
@@ -175,18 +169,23 @@ describe('a dead job', () => {
   );
 
   it(
-    'is resent exactly once wherever the brokers crash',
+    'is resent exactly once if the brokers crash after the decision, or after the copy',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue<number>('jobs');
-      await kill(scene, queue, numbers(8));
+      await kill(scene, queue, [0, 1]);
+      let crashAt: string | undefined;
+      scene.onCommitted((topic) => {
+        if (topic !== crashAt) return;
+        crashAt = undefined;
+        void scene.pause(0).then(() => scene.restartBrokers());
+      });
       for (const [at, job] of (await queue.list('dead')).entries()) {
-        const resent = queue.resend(job);
-        await scene.pause(2 + 3 * at);
-        await restartBrokers(scene);
-        expect(await resent).to.equal(true);
+        crashAt = ['jobs-dead', 'jobs'][at];
+        expect([await queue.resend(job), crashAt]).to.deep.equal([true, undefined]);
+        await scene.pause(200);
+        expect(await queue.counts()).to.deep.equal(counts({ waiting: at + 1, dead: 1 - at }));
       }
-      expect(await queue.counts()).to.deep.equal(counts({ waiting: 8 }));
-      expect(dataOf(await queue.list('waiting'))).to.have.members(numbers(8));
+      expect(await scene.values('jobs')).to.have.members(['0', '1', '0', '1']);
     }),
   );
 

@@ -4,6 +4,8 @@ import {
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
   TidemarkError,
 } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
@@ -41,15 +43,8 @@ const workerColumns: readonly Column<JobWorker>[] = [
 
 export async function listQueues(context: CommandContext): Promise<undefined> {
   const rows = await withAdmin(context.cluster, async (admin) => {
-    const [{ groups, incomplete }, topics] = await Promise.all([admin.listGroups(), admin.listTopics()]);
-    for (const { brokerId, error } of incomplete) {
-      context.io.stderr.write(`queues of broker ${brokerId} may be missing: ${error.message}\n`);
-    }
-    const names = new Set(topics.map(({ name }) => name));
     const found: QueueRow[] = [];
-    for (const { groupId, type } of groups) {
-      if (type === 'share' && names.has(groupId)) found.push(await rowOf(admin, groupId));
-    }
+    for (const name of await queueNames(context, admin)) found.push(await rowOf(admin, name));
     return found;
   });
   const { width: terminalWidth } = terminalSize(context.io);
@@ -58,6 +53,24 @@ export async function listQueues(context: CommandContext): Promise<undefined> {
     renderList(context.output ?? 'table', rows, queueColumns, { terminalWidth }),
   );
   return undefined;
+}
+
+/** Before its first worker, a queue has no group, but its topic keeps records for it. */
+async function queueNames({ io }: CommandContext, admin: Admin): Promise<readonly string[]> {
+  const [{ groups, incomplete }, topics] = await Promise.all([admin.listGroups(), admin.listTopics()]);
+  for (const { brokerId, error } of incomplete) {
+    io.stderr.write(`queues of broker ${brokerId} may be missing: ${error.message}\n`);
+  }
+  if (topics.length === 0) return [];
+  const shareGroups = new Set(groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId));
+  const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
+  return (await admin.describeConfigs(resources, [RETENTION_GROUPS_CONFIG]))
+    .filter(
+      ({ resource: { name }, entries }) =>
+        shareGroups.has(name) || retentionGroupsOf(entries[0]?.value).includes(name),
+    )
+    .map(({ resource }) => resource.name)
+    .sort();
 }
 
 export async function describeQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
