@@ -1,4 +1,5 @@
 // `tidemark server` as a process: rejected configurations, recovery after a kill, and shutdown.
+import { connect } from '@tidemark/client';
 import { expect } from 'chai';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -140,6 +141,11 @@ describe('tidemark server', function () {
     expect((await runCommand(['consume', 'orders', '-e', '-f', '%k=%v\\n', ...brokers])).stdout).to.equal(
       'a=1\n',
     );
+    // Topics are created on first use here, but not with the settings that a queue needs.
+    const tidemark = connect(addresses.CLIENT);
+    await tidemark.queue('jobs', { partitions: 2 }).add(1);
+    await tidemark.close();
+    expect((await runCommand(['topic', 'describe', 'jobs', ...brokers])).stdout).to.match(/^PARTITIONS +2$/m);
     dev.process.kill('SIGINT');
     expect((await dev.result).code).to.equal(0);
     const left = await runCommand(['log', 'dump', join(data, 'orders-0', '00000000000000000000.log')]);

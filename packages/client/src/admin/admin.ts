@@ -101,6 +101,8 @@ export interface TopicReadOptions {
    * the offset from `describeCluster`, the answer includes every change that was acknowledged before.
    */
   readonly minMetadataOffset?: number | undefined;
+  /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */
+  readonly skipTopicCreation?: boolean | undefined;
 }
 
 /** Pause before another broker is asked for more recent metadata. */
@@ -243,7 +245,8 @@ export class Admin {
     names: readonly string[],
     options: TopicReadOptions = {},
   ): Promise<readonly TopicDescription[]> {
-    return this.#topics({ topics: names.map((name) => ({ name })) }, options);
+    const { skipTopicCreation = false } = options;
+    return this.#topics({ topics: names.map((name) => ({ name })), skipTopicCreation }, options);
   }
 
   /** Asks one broker after the other until the metadata of one is recent enough. */
@@ -266,8 +269,8 @@ export class Admin {
     }
   }
 
-  async describeTopic(name: string): Promise<TopicDescription> {
-    return only(await this.describeTopics([name]));
+  async describeTopic(name: string, options: TopicReadOptions = {}): Promise<TopicDescription> {
+    return only(await this.describeTopics([name], options));
   }
 
   /** Creates topics. Resolves once the metadata is committed, with a separate result for each topic. */

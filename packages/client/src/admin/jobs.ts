@@ -264,7 +264,7 @@ export class JobCalls {
   async deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
     const [topic] = await this.#admin.deadLetters.topics([queue]);
     if (topic === undefined || topic === queue) return [];
-    const [described] = await this.#admin.describeTopics([topic]);
+    const [described] = await this.#admin.describeTopics([topic], { skipTopicCreation: true });
     const { error, partitions } = described!;
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: queue, topic, partition }));

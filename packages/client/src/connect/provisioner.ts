@@ -56,7 +56,8 @@ export class Provisioner {
   createTopic(topic: NewTopicSpec): Promise<boolean> {
     this.#topics.set(topic.name, topic);
     return this.#retried(async () => {
-      const [found] = await this.admin.describeTopics([topic.name]);
+      // A topic that the broker creates by itself would have neither the partitions nor the settings.
+      const [found] = await this.admin.describeTopics([topic.name], { skipTopicCreation: true });
       const error = found?.error;
       // If the application needs a topic that it may not describe, that request reports it.
       if (error === undefined || isDenied(error)) return false;

@@ -69,7 +69,7 @@ export async function listJobs(
   if (last !== undefined && state === undefined) throw usageFailure('--after needs --state');
   const after = last === undefined ? undefined : { record: parseRecordName(last) };
   const jobs = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue!);
+    await admin.describeTopic(queue!, { skipTopicCreation: true });
     const lists: (readonly StoredJob[])[] = [];
     for (const each of state === undefined ? jobStates : [state]) {
       const listed = await admin.jobs.list(queue!, each, { limit, after });
@@ -156,7 +156,7 @@ async function closeJobs(
   if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
   const notOpen: string[] = [];
   const count = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue);
+    await admin.describeTopic(queue, { skipTopicCreation: true });
     if (all) return admin.jobs.closeAll(queue, action);
     for (const record of records) {
       if (!(await admin.jobs.close(queue, action, { record }))) notOpen.push(recordName(record));

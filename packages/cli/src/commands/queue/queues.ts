@@ -75,7 +75,7 @@ async function queueNames({ io }: CommandContext, admin: Admin): Promise<readonl
 
 export async function describeQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   const queue = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(name!);
+    await admin.describeTopic(name!, { skipTopicCreation: true });
     const [deadLetterTopic = null] = await admin.deadLetters.topics([name!]);
     return {
       ...(await rowOf(admin, name!)),
@@ -111,7 +111,7 @@ export const resumeQueue = (context: CommandContext, [name]: readonly string[]):
 async function setPaused(context: CommandContext, name: string, isPaused: boolean): Promise<undefined> {
   await withAdmin(context.cluster, async (admin) => {
     // The settings of a group can be changed before it exists, so a misspelled name would succeed.
-    await admin.describeTopic(name);
+    await admin.describeTopic(name, { skipTopicCreation: true });
     const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
     const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
     if (altered?.error !== undefined) throw altered.error;
