@@ -46,6 +46,7 @@ describe('the controls of a share group', () => {
     expect(await node.clock.settle(resending)).equal(undefined);
     await node.clock.advance(300_000);
     expect(node.shares.retentionHolds()[0]).include({ groupId: 'g', offset: 1 });
+    expect(node.retentionWarnings).deep.equal(['g 1']);
     expect(await node.took('x')).equal('1-1 #1');
   });
 

@@ -49,6 +49,7 @@ export class ShareNode extends ReplicaNode {
   topicId = '' as TopicId;
   #stateTopicId = '' as TopicId;
   readonly bugs: unknown[] = [];
+  readonly retentionWarnings: string[] = [];
   readonly policy = new TestPolicy();
   #partitions: SharePartitions | undefined;
   #activator: ShareActivator | undefined;
@@ -115,6 +116,8 @@ export class ShareNode extends ReplicaNode {
     this.#partitions = new SharePartitions({
       ...{ ...shared, replicas: this.replicas, states: this.#states, settings: () => this.settings },
       permits: new ShareRates({ ...shared, requests }, this.#coordinator),
+      onRetentionHeld: (_partition, { groupId, offset }) =>
+        this.retentionWarnings.push(`${groupId} ${offset}`),
       inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
       ...{ deadLetters, writeTimeoutMs: WRITE_TIMEOUT_MS, maxWaitingFetches: 100 },
     });
