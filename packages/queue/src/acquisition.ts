@@ -90,7 +90,11 @@ export function acquire(
     while (at <= lastOffset) {
       const run = evenPart(states.runAt(at, lastOffset), isWanted);
       at = run.last + 1;
-      if (run.state !== AVAILABLE || isWanted?.(run.first) === false) continue;
+      if (run.state !== AVAILABLE || isWanted?.(run.first) === false) {
+        // Behind a record whose retry is due, thousands of others may wait.
+        at = Math.max(at, Math.min(lastOffset + 1, states.firstAvailable ?? Infinity));
+        continue;
+      }
       if (run.count >= limits.deliveryLimit) {
         effects.exhausted(run);
         continue;

@@ -59,8 +59,7 @@ export class ChangedRecords {
       at = Math.max(at, first);
       while (at <= last && at < end) {
         for (const run of this.#inspection.storedRuns(at, last)) {
-          const batch = this.#stored(run, time);
-          append(batches, run.marks === 0 ? batch : { ...batch, marks: run.marks });
+          append(batches, this.#stored(run, time));
           at = run.last + 1;
         }
       }
@@ -70,31 +69,50 @@ export class ChangedRecords {
   }
 
   #stored(
-    { first, last, state, count, hold, acknowledgedPriority }: JoinedRun,
+    {
+      first: firstOffset,
+      last: lastOffset,
+      state,
+      count: deliveryCount,
+      hold,
+      acknowledgedPriority,
+      marks,
+    }: JoinedRun,
     { nowMs, timestampMs }: ShardTime,
   ): StateBatch {
-    const range = { firstOffset: first, lastOffset: last, deliveryCount: count };
+    const batch: { -readonly [Field in keyof StateBatch]: StateBatch[Field] } = {
+      firstOffset,
+      lastOffset,
+      deliveryCount,
+      state: 'available',
+    };
     switch (state) {
       case AVAILABLE:
       case BLOCKED:
-        return { ...range, state: 'available', ...(acknowledgedPriority && { acknowledgedPriority }) };
+        if (acknowledgedPriority !== undefined) batch.acknowledgedPriority = acknowledgedPriority;
+        break;
       case ACQUIRED:
       case WAITING: {
         const { deadlineMs, member } = this.#holds.get(hold);
         const waitMs = Math.max(0, deadlineMs - nowMs);
-        const stored = {
+        batch.hold = {
           timestampMs: stepped(timestampMs + waitMs),
           waitMs: stepped(waitMs),
           member: member?.slice(0, MAX_MEMBER_LENGTH),
         };
-        return { ...range, state: 'available', hold: stored };
+        break;
       }
       case ACKNOWLEDGED:
-        return { ...range, state: 'acknowledged' };
+        batch.state = 'acknowledged';
+        break;
       case ARCHIVED:
-        return { ...range, state: 'archived' };
+        batch.state = 'archived';
+        break;
       case DEAD:
-        return { ...range, state: 'archived', death: causeOf(hold) };
+        batch.state = 'archived';
+        batch.death = causeOf(hold);
     }
+    if (marks !== 0) batch.marks = marks;
+    return batch;
   }
 }
