@@ -9,3 +9,15 @@ export function joinBytes(parts: readonly Uint8Array[], sizeBytes: number): Uint
   }
   return bytes;
 }
+
+/** In bytes. */
+export function sizeOfParts(parts: readonly Uint8Array[]): number {
+  let sizeBytes = 0;
+  for (const { length } of parts) sizeBytes += length;
+  return sizeBytes;
+}
+
+/** A view keeps its whole buffer in memory. If it is less than a quarter of that, it should be copied before it is kept. */
+export function isSparseView({ length, buffer }: Uint8Array): boolean {
+  return length * 4 < buffer.byteLength;
+}

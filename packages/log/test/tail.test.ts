@@ -57,7 +57,7 @@ describe('the in-memory tail', () => {
   it('counts a large shared buffer once and copies small views', async () => {
     const world = await openFolder(undefined, { tailBytes: 1 << 20 });
     const log = await openLog(world);
-    const batch = batchOf({ valueBytes: 20_000 });
+    const batch = batchOf({ valueBytes: 28_000 });
     const message = new Uint8Array(100_000);
     for (const place of [0, 30_000]) message.set(batch, place);
     for (const place of [0, 30_000]) {

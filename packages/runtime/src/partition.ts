@@ -210,7 +210,7 @@ export class Partition implements Watchable {
   }
 
   /**
-   * Appends as the leader. The caller must have checked leadership in the same turn. `mayExceedSegment`: accept batches above `segment.bytes`,
+   * Appends as the leader. The caller must have checked leadership in the same turn, and must not change `bytes` afterwards. `mayExceedSegment`: accept batches above `segment.bytes`,
    * for records that cannot be rejected any more.
    */
   append(
@@ -222,9 +222,7 @@ export class Partition implements Watchable {
     const appended = this.log.append(bytes, batches, {
       leaderEpoch: this.#image.leaderEpoch,
       origin: 'leader',
-      // The request no longer needs its bytes. If they are a small part of a larger message, the tail cache copies them instead of keeping
-      // the whole message in memory.
-      handOver: bytes.byteLength * 2 >= bytes.buffer.byteLength,
+      handOver: true,
       mayExceedSegment,
     });
     if (appended.ok && !appended.duplicate) {

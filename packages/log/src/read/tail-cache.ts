@@ -3,12 +3,11 @@
 // its whole buffer alive, so a buffer is charged completely, once, as long as the cache contains a view of it. A small view of a large
 // buffer is copied instead.
 
+import { isSparseView } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/record';
 
 /** Memory overhead per entry. */
 const ENTRY_OVERHEAD_BYTES = 160;
-/** A view of less than a quarter of its buffer is copied up to this size, which is cheaper than retaining the buffer. */
-const MAX_COPIED_BYTES = 16 * 1024;
 
 interface TailEntry {
   readonly owner: TailCache;
@@ -97,9 +96,8 @@ export class TailCache {
       this.clear();
       return;
     }
-    const isSparse = bytes.length <= MAX_COPIED_BYTES && bytes.length * 4 < bytes.buffer.byteLength;
     // Not `slice`: on Node's Buffer it returns another view.
-    const kept = isOwned && !isSparse ? bytes : new Uint8Array(bytes);
+    const kept = isOwned && !isSparseView(bytes) ? bytes : new Uint8Array(bytes);
     const entry: TailEntry = { owner: this, baseOffset, endOffset, bytes: kept, isLive: true };
     this.#entries.push(entry);
     this.#budget.charge(entry);
