@@ -30,7 +30,7 @@ function collect(): Collected {
 
 function framed(...payloads: readonly Uint8Array[]): Buffer {
   const queue = new FrameQueue();
-  for (const payload of payloads) queue.add(payload, true);
+  for (const payload of payloads) queue.add([payload], true);
   return Buffer.concat(queue.take());
 }
 
@@ -58,7 +58,7 @@ describe('messages on a connection between nodes', () => {
           for (const [at, { size, isOwned, isWritten }] of all.entries()) {
             const payload = Buffer.alloc(size, at + 1);
             expected.push(Buffer.from(payload));
-            queue.add(payload, isOwned);
+            queue.add([payload], isOwned);
             // The sender may reuse its buffer unless it has handed it over.
             if (!isOwned) payload.fill(0);
             if (isWritten) take();
@@ -126,9 +126,9 @@ describe('the queue to a node', () => {
   it('writes small messages as one part, and large ones without a copy', () => {
     const queue = new FrameQueue();
     const large = Buffer.alloc(10_000);
-    for (let at = 0; at < 50; at++) queue.add(Buffer.alloc(100), true);
-    queue.add(large, true);
-    queue.add(Buffer.alloc(100), true);
+    for (let at = 0; at < 50; at++) queue.add([Buffer.alloc(100)], true);
+    queue.add([large], true);
+    queue.add([Buffer.alloc(100)], true);
     const parts = queue.take();
     expect(parts.map(({ length }) => length)).to.deep.equal([50 * 104 + 4, 10_000, 104]);
     expect(parts[1]).to.equal(large);
@@ -137,12 +137,12 @@ describe('the queue to a node', () => {
 
   it('does not change parts that are still being written', () => {
     const queue = new FrameQueue();
-    queue.add(Buffer.alloc(100, 1), false);
+    queue.add([Buffer.alloc(100, 1)], false);
     const [part] = queue.take();
     const before = Buffer.from(part!);
-    queue.add(Buffer.alloc(100, 2), false);
+    queue.add([Buffer.alloc(100, 2)], false);
     queue.written();
-    queue.add(Buffer.alloc(100, 3), false);
+    queue.add([Buffer.alloc(100, 3)], false);
     expect(before.equals(part!)).to.equal(true);
     expect(Buffer.concat(queue.take()).length).to.equal(208);
   });

@@ -33,7 +33,7 @@ describe('the largest message of a leader', () => {
       });
       const bytes =
         config.get('replica.fetch.response.max.bytes') - 1 + config.get('message.max.bytes') + 1000;
-      expect(leader.send(follower.self, new Uint8Array(bytes), 'bulk')).to.equal(true);
+      expect(leader.sendBulk(follower.self, [new Uint8Array(bytes)])).to.equal(true);
       expect(await arrived).to.equal(bytes);
       await three.close();
     }).timeout(20_000);

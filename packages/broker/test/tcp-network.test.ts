@@ -72,7 +72,7 @@ describe('TcpNetwork', () => {
     expect(a.queues()).to.deep.equal([]);
     expect(a.send(b.self, new Uint8Array(LIMIT_BYTES))).to.equal(true);
     expect(a.send(b.self, new Uint8Array(1))).to.equal(false);
-    expect(a.send(b.self, new Uint8Array(7), 'bulk')).to.equal(true);
+    expect(a.sendBulk(b.self, [new Uint8Array(7)])).to.equal(true);
     expect(a.queues()).to.deep.equal([
       { peer: b.self, lane: 'control', queuedBytes: LIMIT_BYTES, dropped: 1 },
       { peer: b.self, lane: 'bulk', queuedBytes: 7, dropped: 0 },
@@ -203,7 +203,7 @@ describe('TcpNetwork', () => {
     lookups[0]!();
     await heard;
     const arrived = new Promise((resolve) => b.onMessage(({ payload }) => payload[0] === 2 && resolve(true)));
-    a.send(b.self, new Uint8Array([2]), 'bulk');
+    a.sendBulk(b.self, [new Uint8Array([2])]);
     await until(() => lookups.length === 2);
     clock.fire(STALE_AFTER_MS);
     await arrived;
@@ -276,7 +276,7 @@ describe('TcpNetwork', () => {
     });
     three.move(2, slow.port);
     const message = new Uint8Array(LIMIT_BYTES / 4);
-    const sending = setInterval(() => a.send(b.self, message, 'bulk'), 1);
+    const sending = setInterval(() => a.sendBulk(b.self, [message]), 1);
     const queue = () => a.queues().find(({ lane }) => lane === 'bulk');
     await until(() => (queue()?.dropped ?? 0) > 200);
     clearInterval(sending);

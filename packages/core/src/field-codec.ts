@@ -26,6 +26,11 @@ export class FieldWriter {
     this.#bytes = new Uint8Array(capacityBytes);
   }
 
+  /** Number of bytes written so far. */
+  get sizeBytes(): number {
+    return this.#size;
+  }
+
   byte(value: number): void {
     this.#reserve(1);
     this.#bytes[this.#size++] = value;

@@ -150,9 +150,9 @@ export class FollowerSession<P> {
     const answers: PartitionAnswer<P>[] = [];
     for (const { slot: number, answer } of message.answers) {
       const slot = this.#slots.get(number);
-      if (answer.type === 'batches') this.#receivedBytes += answer.bytes.length;
+      if (answer.type === 'batches') this.#receivedBytes += answer.sizeBytes;
       if (slot === undefined) continue;
-      if (answer.type === 'batches') this.#waitingBytes += answer.bytes.length;
+      if (answer.type === 'batches') this.#waitingBytes += answer.sizeBytes;
       else if (answer.type !== 'progress') this.#drop(slot);
       const { partition, asked } = slot;
       answers.push({ partition, asked, answer });

@@ -4,7 +4,7 @@
 // Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each partition gets one read per
 // turn. A read returns at least one batch, so the credit can be exceeded by the reads in progress, but not by more.
 
-import { invariant, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { invariant, sizeOfParts, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   compareSessions,
   MAX_MESSAGE_ENTRIES,
@@ -227,12 +227,13 @@ export class LeaderSession<P> {
    * Completes a read with complete batches from the order's offset up to `endOffset`. Without batches, the read is repeated when the
    * partition has more data.
    */
-  readDone(order: ReadOrder<P>, bytes: Uint8Array, endOffset: Offset): void {
+  readDone(order: ReadOrder<P>, parts: readonly Uint8Array[], endOffset: Offset): void {
     const found = this.#finish(order);
     if (found === undefined) return;
     const { session, slot } = found;
     slot.state = 'resting';
-    if (bytes.length === 0) return;
+    const sizeBytes = sizeOfParts(parts);
+    if (sizeBytes === 0) return;
     invariant(endOffset > order.offset, 'batches end above the offset of their read', {
       offset: order.offset,
       endOffset,
@@ -240,9 +241,9 @@ export class LeaderSession<P> {
     const { highWatermark, logStartOffset } = slot.standing;
     session.outbox.push({
       slot: slot.number,
-      answer: { type: 'batches', baseOffset: order.offset, highWatermark, logStartOffset, bytes },
+      answer: { type: 'batches', baseOffset: order.offset, highWatermark, logStartOffset, parts, sizeBytes },
     });
-    session.sentBytes += bytes.length;
+    session.sentBytes += sizeBytes;
     slot.nextOffset = endOffset;
     this.#told(session, slot);
     this.#queue(session, slot);
@@ -340,7 +341,7 @@ export class LeaderSession<P> {
     let length = 0;
     for (const { answer } of session.outbox) {
       if (bytes >= this.#options.maxMessageBytes || length >= MAX_MESSAGE_ENTRIES) break;
-      if (answer.type === 'batches') bytes += answer.bytes.length;
+      if (answer.type === 'batches') bytes += answer.sizeBytes;
       else if (answer.type === 'outOfRange') bytes += answer.producers?.length ?? 0;
       length += 1;
     }

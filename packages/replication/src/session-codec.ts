@@ -9,6 +9,7 @@ import {
   FieldReader,
   FieldWriter,
   integer,
+  isSparseView,
   listOf,
   MalformedRecord,
   struct,
@@ -42,6 +43,8 @@ const MAX_INT32 = 2 ** 31 - 1;
 const SMALL_MESSAGE_BYTES = 128;
 /** Without its batches. */
 const SMALL_ANSWER_BYTES = 40;
+/** Batches up to this size are copied into the message, which is cheaper than writing them separately. */
+const MAX_COPIED_BYTES = 4 * 1024;
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const offset = integer<Offset>(Number.MAX_SAFE_INTEGER);
@@ -90,7 +93,8 @@ const answer: FieldCodec<SlotAnswer> = {
         writer.byte(1);
         writer.unsigned(value.baseOffset);
         writeProgress(writer, value);
-        byteString.write(writer, value.bytes);
+        // `writeLeader` adds the batches.
+        writer.unsigned(value.sizeBytes);
         break;
       case 'progress':
         writer.byte(2);
@@ -165,7 +169,15 @@ function readBatches(reader: FieldReader): SlotBatches {
   const baseOffset = readOffset(reader);
   const highWatermark = readOffset(reader);
   const logStartOffset = readOffset(reader);
-  return { type: 'batches', baseOffset, highWatermark, logStartOffset, bytes: byteString.read(reader) };
+  const bytes = byteString.read(reader);
+  return {
+    type: 'batches',
+    baseOffset,
+    highWatermark,
+    logStartOffset,
+    parts: [bytes],
+    sizeBytes: bytes.length,
+  };
 }
 
 function writeSession(writer: FieldWriter, { brokerEpoch, number }: SessionId): void {
@@ -216,13 +228,26 @@ function readFollower(reader: FieldReader): FollowerMessage {
   };
 }
 
-function writeLeader(writer: FieldWriter, message: LeaderMessage): void {
+/** Batches that belong at a position of the writer, and are not copied to it. */
+interface Insertion {
+  readonly at: number;
+  readonly part: Uint8Array;
+}
+
+const isCopied = (part: Uint8Array): boolean => part.length <= MAX_COPIED_BYTES || isSparseView(part);
+
+function writeLeader(writer: FieldWriter, message: LeaderMessage, insertions: Insertion[]): void {
   writeSession(writer, message.session);
   writer.unsigned(message.sequence);
   writer.unsigned(message.answers.length);
   for (const { slot, answer: each } of message.answers) {
     writer.unsigned(slot);
     answer.write(writer, each);
+    if (each.type !== 'batches') continue;
+    for (const part of each.parts) {
+      if (isCopied(part)) writer.bytes(part);
+      else insertions.push({ at: writer.sizeBytes, part });
+    }
   }
 }
 
@@ -237,8 +262,9 @@ function readLeader(reader: FieldReader): LeaderMessage {
   return { type: 'leader', session, sequence, answers };
 }
 
-/** Starts the result with `prefixBytes` zero bytes for the caller to fill in. */
-export function encodeSessionMessage(message: SessionMessage, prefixBytes = 0): Uint8Array {
+/** Returns the parts of the encoded message. Large batches are not copied. The first part starts with `prefixBytes` zero bytes for the caller to fill in. */
+export function encodeSessionMessage(message: SessionMessage, prefixBytes = 0): readonly Uint8Array[] {
+  const insertions: Insertion[] = [];
   const writer = new FieldWriter(capacityFor(message) + prefixBytes);
   for (let at = 0; at < prefixBytes; at++) writer.byte(0);
   writer.unsigned(VERSION);
@@ -249,7 +275,7 @@ export function encodeSessionMessage(message: SessionMessage, prefixBytes = 0): 
       break;
     case 'leader':
       writer.byte(2);
-      writeLeader(writer, message);
+      writeLeader(writer, message, insertions);
       break;
     case 'reset':
       writer.byte(3);
@@ -258,15 +284,29 @@ export function encodeSessionMessage(message: SessionMessage, prefixBytes = 0): 
     default:
       unreachable(message);
   }
-  return writer.handOver();
+  return withInsertions(writer.handOver(), insertions);
 }
 
-/** Large enough for a message with batches, so that the batches are copied only once. */
+function withInsertions(bytes: Uint8Array, insertions: readonly Insertion[]): readonly Uint8Array[] {
+  if (insertions.length === 0) return [bytes];
+  const parts: Uint8Array[] = [];
+  let from = 0;
+  for (const { at, part } of insertions) {
+    if (at > from) parts.push(bytes.subarray(from, at));
+    parts.push(part);
+    from = at;
+  }
+  if (from < bytes.length) parts.push(bytes.subarray(from));
+  return parts;
+}
+
+/** Large enough for the batches that are copied, so that they are copied only once. */
 function capacityFor(message: SessionMessage): number {
   if (message.type !== 'leader') return SMALL_MESSAGE_BYTES;
   let bytes = SMALL_MESSAGE_BYTES;
   for (const { answer: each } of message.answers) {
-    bytes += SMALL_ANSWER_BYTES + (each.type === 'batches' ? each.bytes.length : 0);
+    bytes += SMALL_ANSWER_BYTES;
+    if (each.type === 'batches') for (const part of each.parts) if (isCopied(part)) bytes += part.length;
   }
   return bytes;
 }

@@ -55,8 +55,9 @@ export interface SlotBatches {
   readonly baseOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
-  /** Complete batches. */
-  readonly bytes: Uint8Array;
+  /** Complete batches. A decoded message has one part. */
+  readonly parts: readonly Uint8Array[];
+  readonly sizeBytes: number;
 }
 
 export interface SlotProgress {

@@ -212,7 +212,7 @@ describe('a slot', () => {
     link.append(partition, 10);
     const order = link.leader.nextRead()!;
     link.leader.end(partition, { type: 'refused', failure: failure('FENCED_LEADER_EPOCH') });
-    link.leader.readDone(order, new Uint8Array(10), at(10));
+    link.leader.readDone(order, [new Uint8Array(10)], at(10));
     const said = link.leader.takeMessage(link.nowMs)!;
     expect(said.answers.map(({ answer }) => answer.type)).to.deep.equal(['refused']);
     const { answers } = link.follower.receive(said, link.nowMs);

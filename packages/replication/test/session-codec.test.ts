@@ -8,6 +8,8 @@ import {
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
+  joinBytes,
+  sizeOfParts,
 } from '@tidemark/core';
 import {
   decodeSessionMessage,
@@ -24,13 +26,15 @@ const session = fc.record({ brokerEpoch: safe as unknown as fc.Arbitrary<BrokerE
 const bytes = fc.uint8Array({ maxLength: 40 });
 const error = fc.constantFrom<ErrorName>('FENCED_LEADER_EPOCH', 'UNKNOWN_SERVER_ERROR', 'STALE_BROKER_EPOCH');
 const answer: fc.Arbitrary<SlotAnswer> = fc.oneof(
-  fc.record({
-    type: fc.constant('batches' as const),
-    baseOffset: offset,
-    highWatermark: offset,
-    logStartOffset: offset,
-    bytes,
-  }),
+  fc
+    .record({
+      type: fc.constant('batches' as const),
+      baseOffset: offset,
+      highWatermark: offset,
+      logStartOffset: offset,
+      bytes,
+    })
+    .map(({ bytes: part, ...fields }) => ({ parts: [part], sizeBytes: part.length, ...fields })),
   fc.record({ type: fc.constant('progress' as const), highWatermark: offset, logStartOffset: offset }),
   fc
     .record({ type: fc.constant('diverging' as const), epoch, endOffset: offset })
@@ -83,11 +87,16 @@ const message: fc.Arbitrary<SessionMessage> = fc.oneof(
   fc.record({ type: fc.constant('reset' as const), session }),
 );
 
+function encodeWhole(each: SessionMessage, prefixBytes?: number): Uint8Array {
+  const parts = encodeSessionMessage(each, prefixBytes);
+  return joinBytes(parts, sizeOfParts(parts));
+}
+
 describe('encoded fetch session messages', () => {
   it('round-trip', () => {
     fc.assert(
       fc.property(message, (before) => {
-        expect(decodeSessionMessage(encodeSessionMessage(before))).to.deep.equal({
+        expect(decodeSessionMessage(encodeWhole(before))).to.deep.equal({
           ok: true,
           message: before,
         });
@@ -97,7 +106,7 @@ describe('encoded fetch session messages', () => {
 
   it('send copyAgain as a divergence at offset 0, which the first version understands', () => {
     const encode = (end: SlotAnswer): Uint8Array =>
-      encodeSessionMessage({
+      encodeWhole({
         type: 'leader',
         session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
         sequence: 0,
@@ -108,9 +117,40 @@ describe('encoded fetch session messages', () => {
     );
   });
 
+  it('contain large batches without a copy, unless these would keep a much larger buffer in memory', () => {
+    const filled = (length: number, value: number): Uint8Array => new Uint8Array(length).fill(value);
+    const parts = [
+      filled(5_000, 1),
+      filled(9_000, 2),
+      filled(10, 3),
+      filled(99_000, 4).subarray(0, 5_000),
+      filled(5_000, 5),
+    ];
+    const messageWith = (batches: readonly Uint8Array[]): SessionMessage => {
+      const zero = 0 as Offset;
+      const sizeBytes = sizeOfParts(batches);
+      const each = {
+        type: 'batches',
+        baseOffset: zero,
+        highWatermark: zero,
+        logStartOffset: zero,
+        parts: batches,
+        sizeBytes,
+      } as const;
+      const answers = [1, 2].map((slot) => ({ slot, answer: each }));
+      return { type: 'leader', session: { brokerEpoch: 1 as BrokerEpoch, number: 1 }, sequence: 0, answers };
+    };
+    const encoded = encodeSessionMessage(messageWith(parts));
+    expect(parts.map((part) => encoded.includes(part))).to.deep.equal([true, true, false, false, true]);
+    expect(decodeSessionMessage(encodeWhole(messageWith(parts)))).to.deep.equal({
+      ok: true,
+      message: messageWith([joinBytes(parts, sizeOfParts(parts))]),
+    });
+  });
+
   it('are decoded without copying their batches', () => {
     const payload = Uint8Array.from({ length: 1000 }, (_, index) => index & 0xff);
-    const encoded = encodeSessionMessage({
+    const encoded = encodeWhole({
       type: 'leader',
       session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
       sequence: 0,
@@ -122,7 +162,8 @@ describe('encoded fetch session messages', () => {
             baseOffset: 0 as Offset,
             highWatermark: 0 as Offset,
             logStartOffset: 0 as Offset,
-            bytes: payload,
+            parts: [payload],
+            sizeBytes: payload.length,
           },
         },
       ],
@@ -131,8 +172,8 @@ describe('encoded fetch session messages', () => {
     if (!decoded.ok || decoded.message.type !== 'leader') throw new Error('not decoded');
     const [first] = decoded.message.answers;
     if (first?.answer.type !== 'batches') throw new Error('no batches');
-    expect(first.answer.bytes).to.deep.equal(payload);
-    expect(first.answer.bytes.buffer).to.equal(encoded.buffer);
+    expect(first.answer.parts[0]).to.deep.equal(payload);
+    expect(first.answer.parts[0]!.buffer).to.equal(encoded.buffer);
   });
 
   it('never cause an exception if they are damaged or random', () => {
@@ -144,7 +185,7 @@ describe('encoded fetch session messages', () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => void judge(noise)));
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (before, where, change) => {
-        const encoded = encodeSessionMessage(before);
+        const encoded = encodeWhole(before);
         expect(judge(encoded.subarray(0, where % encoded.length)), 'truncated').to.equal(false);
         expect(judge(Uint8Array.of(...encoded, 0)), 'with a surplus byte').to.equal(false);
         encoded[where % encoded.length]! ^= change;
@@ -154,7 +195,7 @@ describe('encoded fetch session messages', () => {
   });
 
   it('are rejected with an unknown version or type', () => {
-    const encoded = encodeSessionMessage({
+    const encoded = encodeWhole({
       type: 'reset',
       session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
     });
@@ -170,6 +211,6 @@ describe('encoded fetch session messages', () => {
 
   it('can reserve space for a prefix', () => {
     const reset: SessionMessage = { type: 'reset', session: { brokerEpoch: 1 as BrokerEpoch, number: 1 } };
-    expect([...encodeSessionMessage(reset, 2)]).to.deep.equal([0, 0, ...encodeSessionMessage(reset)]);
+    expect([...encodeWhole(reset, 2)]).to.deep.equal([0, 0, ...encodeWhole(reset)]);
   });
 });

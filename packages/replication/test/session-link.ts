@@ -130,7 +130,7 @@ export class SessionLink {
       this.sentMessages += 1;
       this.sentEntries += said.subscribed.length + said.acknowledged.length + said.unsubscribed.length;
       this.sentEntries += said.logStarts.length;
-      this.toLeader.push(encodeSessionMessage(said));
+      this.toLeader.push(encoded(said));
     }
     for (let order = this.leader.nextRead(); order; order = this.leader.nextRead()) {
       const { partition, offset, maxBytes } = order;
@@ -140,12 +140,12 @@ export class SessionLink {
         (_, index) => (partition.index + offset + index) & 0xff,
       );
       this.reads.push({ partition: partition.index, bytes: bytes.length });
-      this.leader.readDone(order, bytes, at(end));
+      this.leader.readDone(order, [bytes], at(end));
     }
     for (let said = this.leader.takeMessage(this.nowMs); said; said = this.leader.takeMessage(this.nowMs)) {
       this.sentMessages += 1;
       this.sentEntries += said.answers.length;
-      this.toFollower.push(encodeSessionMessage(said));
+      this.toFollower.push(encoded(said));
     }
   }
 
@@ -153,7 +153,7 @@ export class SessionLink {
     const message = decoded(bytes);
     if (message.type !== 'follower') throw new Error('not for a leader');
     const { reset, subscriptions, acknowledged, logStarts } = this.leader.receive(message, this.nowMs);
-    if (reset !== undefined) this.toFollower.push(encodeSessionMessage(reset));
+    if (reset !== undefined) this.toFollower.push(encoded(reset));
     for (const { partition, endOffset } of acknowledged) {
       partition.highWatermark = Math.max(partition.highWatermark, endOffset);
       this.advance(partition);
@@ -174,8 +174,8 @@ export class SessionLink {
     for (const { partition, answer } of answers) {
       if (answer.type === 'batches') {
         if (answer.baseOffset !== partition.copy.length) throw new Error('a gap, or a repetition');
-        partition.copy.push(...answer.bytes);
-        this.backlog += answer.bytes.length;
+        partition.copy.push(...answer.parts[0]!);
+        this.backlog += answer.sizeBytes;
         this.follower.acknowledged(partition, at(partition.copy.length));
       }
       if (answer.type === 'batches' || answer.type === 'progress') {
@@ -222,6 +222,8 @@ export class SessionLink {
 function standingOf({ leaderSession, highWatermark, logStart }: Shared) {
   return { logEndOffset: at(leaderSession), highWatermark: at(highWatermark), logStartOffset: at(logStart) };
 }
+
+const encoded = (message: SessionMessage): Uint8Array => Buffer.concat(encodeSessionMessage(message));
 
 function decoded(bytes: Uint8Array): SessionMessage {
   const result = decodeSessionMessage(bytes);

@@ -1,7 +1,7 @@
 // Splits one Network into channels by the first byte of each payload, so that Raft messages, requests and responses share connections.
 // Contract: empty payloads and payloads for channels without a receiver are dropped and counted. Everything else behaves like the Network.
 
-import { invariant, type Lane, type Network, type NetworkMessage, type NodeId } from '@tidemark/core';
+import { invariant, type Network, type NetworkMessage, type NodeId } from '@tidemark/core';
 
 /** Channel numbers. Nodes drop messages of unknown channels, so never reuse a number. */
 export const peerChannels = {
@@ -23,7 +23,9 @@ export interface PeerChannel {
   /**
    * Like `Network.send`, without the copy. The caller leaves the first byte of `message` free for the channel number. The payload follows.
    */
-  sendPrefixed(to: NodeId, message: Uint8Array, lane?: Lane): boolean;
+  sendPrefixed(to: NodeId, message: Uint8Array): boolean;
+  /** Like `Network.sendBulk`. The caller leaves the first byte free, as for `sendPrefixed`. */
+  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
   /** Sets the only receiver of this channel. Payloads are views of the Network's messages without the channel byte. */
   onMessage(receiver: (message: NetworkMessage) => void): void;
 }
@@ -86,10 +88,19 @@ class Channel implements PeerChannel {
     return this.sendPrefixed(to, message);
   }
 
-  sendPrefixed(to: NodeId, message: Uint8Array, lane: Lane = 'control'): boolean {
+  sendPrefixed(to: NodeId, message: Uint8Array): boolean {
+    this.#prefix(message);
+    return this.#network.send(to, message);
+  }
+
+  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
+    this.#prefix(parts[0]!);
+    return this.#network.sendBulk(to, parts);
+  }
+
+  #prefix(message: Uint8Array): void {
     invariant(message.length > 0, 'a prefixed message has room for its channel');
     message[0] = this.#kind;
-    return this.#network.send(to, message, lane);
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {

@@ -23,7 +23,7 @@ const settings = { windowBytes: WINDOW_BYTES, keepAliveMs: 500 } as ReplicationS
 class Received {
   readonly bytes: number[] = [];
   received(_asked: unknown, answer: SlotAnswer): void {
-    if (answer.type === 'batches') this.bytes.push(answer.bytes.length);
+    if (answer.type === 'batches') this.bytes.push(answer.sizeBytes);
   }
   answered(): void {}
   askAgain(): void {}
@@ -46,7 +46,7 @@ function scene() {
       },
     },
     send: (message) => {
-      const decoded = decodeSessionMessage(message.subarray(1));
+      const decoded = decodeSessionMessage(Buffer.concat(message).subarray(1));
       if (!decoded.ok || decoded.message.type !== 'follower') throw new Error("not a follower's message");
       sent.push(decoded.message);
       return true;
@@ -73,7 +73,8 @@ function scene() {
       baseOffset: 0 as Offset,
       highWatermark: 0 as Offset,
       logStartOffset: 0 as Offset,
-      bytes: new Uint8Array(bytes),
+      parts: [new Uint8Array(bytes)],
+      sizeBytes: bytes,
     } as const;
     end.receive({ type: 'leader', session, sequence: sequence++, answers: [{ slot, answer }] });
   };

@@ -92,7 +92,13 @@ export class FollowingScene {
       const progress = { highWatermark: logEndOffset, logStartOffset };
       if (read.sizeBytes > 0) {
         const bytes = read.parts[0]!.slice();
-        const batches = { type: 'batches', baseOffset: asked.fetchOffset, bytes, ...progress } as const;
+        const batches = {
+          type: 'batches',
+          baseOffset: asked.fetchOffset,
+          parts: [bytes],
+          sizeBytes: bytes.length,
+          ...progress,
+        } as const;
         this.sent += 1;
         replica.received(asked, batches, () => (this.done += 1));
       } else replica.answered(asked, { type: 'progress', ...progress });

@@ -62,7 +62,7 @@ function scene() {
       },
     },
     send: (message) => {
-      const decoded = decodeSessionMessage(message.subarray(1));
+      const decoded = decodeSessionMessage(Buffer.concat(message).subarray(1));
       if (!decoded.ok || decoded.message.type !== 'leader') throw new Error("not a leader's message");
       const batches = decoded.message.answers.filter(({ answer }) => answer.type === 'batches');
       if (batches.length > 0) sentBatches.push(nowMs);

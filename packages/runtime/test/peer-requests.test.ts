@@ -40,6 +40,10 @@ class Wire implements Network {
     return this.reachable;
   }
 
+  sendBulk(): boolean {
+    throw new Error('requests use the control lane');
+  }
+
   onMessage(receiver: (message: NetworkMessage) => void): void {
     this.#receiver = receiver;
   }

@@ -2,6 +2,7 @@
 // into a block together with their lengths, which is cheaper than writing them separately. Large ones are kept as they are, unless the
 // sender may reuse its buffer.
 
+import { sizeOfParts } from '@tidemark/core';
 import { LENGTH_BYTES } from './frame-reader.ts';
 
 const BLOCK_BYTES = 32 * 1024;
@@ -20,18 +21,19 @@ export class FrameQueue {
     return this.#parts.length === 0 && this.#at === this.#from;
   }
 
-  /** If `isOwned`, `payload` never changes from now on. */
-  add(payload: Uint8Array, isOwned: boolean): void {
-    const { length } = payload;
-    const isKept = isOwned && length > SMALL_BYTES;
-    this.#need(isKept ? LENGTH_BYTES : LENGTH_BYTES + length);
-    this.#at = this.#block.writeUInt32BE(length, this.#at);
-    if (isKept) {
-      this.#cut();
-      this.#parts.push(payload);
-    } else {
-      this.#block.set(payload, this.#at);
-      this.#at += length;
+  /** Adds the message that consists of `parts`. If `isOwned`, they never change from now on. */
+  add(parts: readonly Uint8Array[], isOwned: boolean): void {
+    this.#need(LENGTH_BYTES);
+    this.#at = this.#block.writeUInt32BE(sizeOfParts(parts), this.#at);
+    for (const part of parts) {
+      if (isOwned && part.length > SMALL_BYTES) {
+        this.#cut();
+        this.#parts.push(part);
+      } else {
+        this.#need(part.length);
+        this.#block.set(part, this.#at);
+        this.#at += part.length;
+      }
     }
   }
 

@@ -6,7 +6,7 @@
 //
 // A slow attempt may be lost, or may just need its time. So the oldest one continues while new ones start, and the first to open is used.
 
-import type { Clock, NodeId, Timer } from '@tidemark/core';
+import { sizeOfParts, type Clock, type NodeId, type Timer } from '@tidemark/core';
 import type { PeerEndpoint } from '@tidemark/raft';
 import { FrameQueue } from './frame-queue.ts';
 import {
@@ -64,9 +64,9 @@ export class PeerLink {
     return this.#queuedBytes;
   }
 
-  /** Returns false if the message was dropped. If `isOwned`, `payload` never changes from now on. */
-  send(payload: Uint8Array, isOwned: boolean): boolean {
-    const bytes = payload.length;
+  /** Returns false if the message was dropped. If `isOwned`, its parts never change from now on. */
+  send(parts: readonly Uint8Array[], isOwned: boolean): boolean {
+    const bytes = sizeOfParts(parts);
     const isTaken =
       this.#queuedBytes + bytes <= this.#options.maxQueuedBytes &&
       this.#queued < MAX_QUEUED_MESSAGES &&
@@ -77,7 +77,7 @@ export class PeerLink {
     }
     this.#queuedBytes += bytes;
     this.#queued += 1;
-    this.#queue.add(payload, isOwned);
+    this.#queue.add(parts, isOwned);
     this.#schedule();
     return true;
   }

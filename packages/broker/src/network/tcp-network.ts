@@ -71,12 +71,20 @@ export class TcpNetwork implements Network {
     this.#hosts = new HostLookup(options.clock, options.resolveHost);
   }
 
-  send(to: NodeId, payload: Uint8Array, lane: Lane = 'control'): boolean {
+  send(to: NodeId, payload: Uint8Array): boolean {
+    return this.#send(to, [payload], 'control');
+  }
+
+  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
+    return this.#send(to, parts, 'bulk');
+  }
+
+  #send(to: NodeId, parts: readonly Uint8Array[], lane: Lane): boolean {
     if (this.#closed) return false;
     const known = this.#links[lane].get(to);
     // The address is checked once for all messages of a turn.
     const link = known?.isScheduled === true ? known : this.#linkTo(to, lane, known);
-    return link?.send(payload, lane === 'bulk') ?? false;
+    return link?.send(parts, lane === 'bulk') ?? false;
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {

@@ -20,11 +20,12 @@ export interface Network {
   /** The node id of the sender. */
   readonly self: NodeId;
   /**
-   * Queues the message for delivery. Never blocks, and never throws for an unreachable peer. Returns false if the message was dropped
-   * immediately (unknown peer, or the lane's queue for the peer would exceed its limit). In the `control` lane (the default) the sender may
-   * reuse its buffer immediately. In the `bulk` lane it must not touch the buffer again.
+   * Queues the message for delivery in the `control` lane. Never blocks, and never throws for an unreachable peer. Returns false if the message was dropped
+   * immediately (unknown peer, or the lane's queue for the peer would exceed its limit). The sender may reuse its buffer immediately.
    */
-  send(to: NodeId, payload: Uint8Array, lane?: Lane): boolean;
+  send(to: NodeId, payload: Uint8Array): boolean;
+  /** Like `send` in the `bulk` lane, for a message that consists of these parts. The sender must not change them afterwards. */
+  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */
   onMessage(receiver: (message: NetworkMessage) => void): void;
   /**

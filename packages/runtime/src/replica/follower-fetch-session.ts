@@ -85,8 +85,8 @@ export class FollowerFetchSession {
     const { answers, lost } = this.#session.receive(message, this.#now);
     for (const { partition: replica, asked, answer } of answers) {
       if (answer.type === 'batches') {
-        const { length } = answer.bytes;
-        replica.received(asked, answer, () => this.consumed(length));
+        const { sizeBytes } = answer;
+        replica.received(asked, answer, () => this.consumed(sizeBytes));
       } else replica.answered(asked, answer);
     }
     this.#askAgain(lost);

@@ -4,6 +4,7 @@
 
 import {
   failure,
+  joinBytes,
   TidemarkError,
   type BrokerId,
   type Failure,
@@ -126,7 +127,8 @@ export class FollowingReplica {
       return;
     }
     const { log, context } = this.#options;
-    const checked = this.#check(answer);
+    const bytes = joinBytes(answer.parts, answer.sizeBytes);
+    const checked = this.#check(bytes);
     const last = checked.ok ? checked.batches.at(-1)! : undefined;
     const step = this.#machine.answered(
       asked,
@@ -135,7 +137,7 @@ export class FollowingReplica {
         isIntact: last !== undefined,
         firstGap:
           checked.ok && !context.doLeadersCheckPurges()
-            ? log.firstGap([answer.bytes], answer.baseOffset)
+            ? log.firstGap([bytes], answer.baseOffset)
             : undefined,
         firstBatchOffset: checked.ok ? checked.batches[0]!.baseOffset : answer.baseOffset,
         lastEpoch: (last?.partitionLeaderEpoch ?? -1) as LeaderEpoch,
@@ -145,7 +147,7 @@ export class FollowingReplica {
     );
     if (!checked.ok) this.#report(checked);
     if (step.type === 'startInside' && checked.ok) {
-      this.#startInside(step.firstBatchOffset, answer.bytes, checked, done);
+      this.#startInside(step.firstBatchOffset, bytes, checked, done);
       return;
     }
     if (step.type !== 'append' || !checked.ok) {
@@ -153,10 +155,10 @@ export class FollowingReplica {
       this.#do(step);
       return;
     }
-    this.#append(answer.bytes, checked, done);
+    this.#append(bytes, checked, done);
     this.#leaderError = undefined;
     this.#learned();
-    this.#throttle(answer.bytes.length);
+    this.#throttle(bytes.length);
   }
 
   /** Pauses replication when the quota is exceeded, then continues at the same position. */
@@ -247,7 +249,7 @@ export class FollowingReplica {
     if (!this.#isOver) this.#end.logStartMoved(this, this.#options.log.durableLogStartOffset);
   }
 
-  #check({ bytes }: SlotBatches): ValidatedBatches | Failure {
+  #check(bytes: Uint8Array): ValidatedBatches | Failure {
     return validateBatches(bytes, {
       origin: 'replica',
       inspectRecords: false,
@@ -263,9 +265,7 @@ export class FollowingReplica {
     const appended = log.append(bytes, batches, {
       leaderEpoch: this.#machine.leaderEpoch,
       origin: 'follower',
-      // The message is not used again. If the batches are a small part of it, copying them is cheaper than keeping the whole message in
-      // memory.
-      handOver: bytes.byteLength * 2 >= bytes.buffer.byteLength,
+      handOver: true,
     });
     if (!appended.ok) {
       done();

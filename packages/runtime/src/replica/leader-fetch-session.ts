@@ -13,7 +13,6 @@ import {
   type PartitionIndex,
   TidemarkError,
   type TopicId,
-  joinBytes,
 } from '@tidemark/core';
 import {
   encodeSessionMessage,
@@ -61,7 +60,7 @@ export interface EndOptions {
   readonly settings: ReplicationSettings;
   readonly clock: DeadlineClock;
   /** Returns false if the message was dropped. */
-  readonly send: (message: Uint8Array) => boolean;
+  readonly send: (message: readonly Uint8Array[]) => boolean;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
@@ -278,7 +277,7 @@ export class LeaderFetchSession {
     if (result.ok) {
       const { quota, peer } = this.#options;
       if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.take(result.sizeBytes, this.#now);
-      this.#session.readDone(order, joinBytes(result.parts, result.sizeBytes), result.nextOffset);
+      this.#session.readDone(order, result.parts, result.nextOffset);
       return;
     }
     if (result.error === 'OFFSET_OUT_OF_RANGE') {

@@ -98,7 +98,7 @@ export class ReplicaExchange {
         monotonicMs: () => clock.monotonicMs(),
         setTimer: (delayMs, callback) => clock.setTimer(Math.min(delayMs, MAX_TIMER_MS), callback),
       },
-      send: (message) => channel.sendPrefixed(peer as number as NodeId, message, 'bulk'),
+      send: (message) => channel.sendBulk(peer as number as NodeId, message),
       onError,
     };
   }

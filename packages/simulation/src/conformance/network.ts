@@ -48,6 +48,25 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
     },
   },
   {
+    name: 'delivers the parts of a bulk message as one payload',
+    run: async (make) => {
+      const network = await make();
+      const [a, b] = network.nodes;
+      const whole = patterned(100_000);
+      const ends = [3, 3, 50_000, 50_010, 100_000];
+      const arrived = received(b, 1);
+      assert.equal(
+        a.sendBulk(
+          b.self,
+          ends.map((end, at) => whole.subarray(ends[at - 1], end)),
+        ),
+        true,
+      );
+      sameBytes((await arrived)[0]!.payload, whole, 'payload');
+      await closed(network);
+    },
+  },
+  {
     name: 'delivers the messages of a sender in order and exactly once, including empty messages',
     run: async (make) => {
       const network = await make();

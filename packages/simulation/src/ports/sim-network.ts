@@ -3,7 +3,14 @@
 // that message. A paused node receives its messages when it resumes. A missing node refuses connections. The sender usually learns of this
 // a little later, when the node may be back.
 
-import { type Lane, type Network, type NetworkMessage, type NodeId } from '@tidemark/core';
+import {
+  joinBytes,
+  sizeOfParts,
+  type Lane,
+  type Network,
+  type NetworkMessage,
+  type NodeId,
+} from '@tidemark/core';
 import { ByteSlab } from './byte-slab.ts';
 import { type SimClock } from './sim-clock.ts';
 import { type SimPrng } from './sim-prng.ts';
@@ -257,8 +264,12 @@ class SimNode implements Network {
     this.#leave = leave;
   }
 
-  send(to: NodeId, payload: Uint8Array, lane: Lane = 'control'): boolean {
-    return !this.closed && this.#send(this.self, to, payload, lane);
+  send(to: NodeId, payload: Uint8Array): boolean {
+    return !this.closed && this.#send(this.self, to, payload, 'control');
+  }
+
+  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
+    return !this.closed && this.#send(this.self, to, joinBytes(parts, sizeOfParts(parts)), 'bulk');
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {

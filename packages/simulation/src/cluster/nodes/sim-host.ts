@@ -333,12 +333,17 @@ export class SimHost {
   #watched(joined: NodeEnv['network'], incarnation: Incarnation): NodeEnv['network'] {
     return {
       self: joined.self,
-      send: (to, payload, lane) => {
+      send: (to, payload) => {
         if (!incarnation.isAlive) return false;
         this.#world.work.messages++;
         if (payload[0] === PROBE_CHANNEL) this.#world.work.probes++;
         this.#noteVote(incarnation.key, payload);
-        return joined.send(to, payload, lane);
+        return joined.send(to, payload);
+      },
+      sendBulk: (to, parts) => {
+        if (!incarnation.isAlive) return false;
+        this.#world.work.messages++;
+        return joined.sendBulk(to, parts);
       },
       onMessage: (receiver) =>
         joined.onMessage((message: NetworkMessage) => {
