@@ -94,15 +94,23 @@ export class JobIdCalls {
       const job = await this.locate(topic, id);
       if (job === undefined) return 'not-found';
       const jobs = [{ topic, topicId: job.topicId, partition: job.partition, offset: job.offset, id }];
+      let attempts = 0;
       const [result] = await this.#calls.call(
         jobs,
-        (channel, _jobs, timeoutMs) => channel.unary(logService.CancelJobs, { jobs }, { timeoutMs }),
+        (channel, _jobs, timeoutMs) => {
+          attempts += 1;
+          return channel.unary(logService.CancelJobs, { jobs }, { timeoutMs });
+        },
         this.#timeoutMs,
       );
+      // The response to an earlier attempt may have been lost.
+      const isRepeated = attempts > 1;
+      if (result!.outcome === 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER')
+        return isRepeated ? 'cancelled' : 'not-found';
       const outcome = OUTCOMES[result!.outcome];
       if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
-      // Either the job has become due, or a former leader has cancelled it and its response was lost.
-      if ((await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
+      // A new leader does not know which delayed jobs were cancelled. Otherwise, the job has become due.
+      if (isRepeated && (await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
     }
   }
 

@@ -279,6 +279,7 @@ export const CancelJobOutcome = {
   CANCEL_JOB_OUTCOME_ACTIVE: 'CANCEL_JOB_OUTCOME_ACTIVE',
   CANCEL_JOB_OUTCOME_FINISHED: 'CANCEL_JOB_OUTCOME_FINISHED',
   CANCEL_JOB_OUTCOME_NOT_FOUND: 'CANCEL_JOB_OUTCOME_NOT_FOUND',
+  CANCEL_JOB_OUTCOME_CANCELLED_EARLIER: 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER',
 } as const;
 
 export type CancelJobOutcome =
@@ -292,6 +293,8 @@ export type CancelJobOutcome =
   | 3
   | 'CANCEL_JOB_OUTCOME_NOT_FOUND'
   | 4
+  | 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER'
+  | 5
 
 export type CancelJobOutcomeOutput = typeof CancelJobOutcome[keyof typeof CancelJobOutcome]
 

@@ -27,6 +27,9 @@ export class JobIdState {
   readonly #id: SharePartitionId;
   readonly #states: JobIdStates;
   readonly #pauses: Pauses;
+  /** The cancellations that share the next write. */
+  readonly #unwritten = new Set<number>();
+  #nextWrite: Promise<Failure | undefined> | undefined;
   #state: ShareSnapshot | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -74,16 +77,22 @@ export class JobIdState {
 
   /** Only after `open`. POLICY_VIOLATION if the state is full. */
   cancel(offset: number): Promise<Failure | undefined> {
-    return this.#inTurn(async () => {
+    this.#unwritten.add(offset);
+    return (this.#nextWrite ??= this.#inTurn(async () => {
+      const offsets = [...this.#unwritten].sort((one, other) => one - other);
+      this.#unwritten.clear();
+      this.#nextWrite = undefined;
       const { startOffset, batches } = this.#state!;
       if (batches.length >= MAX_CANCELLED_RANGES) {
         const name = partitionName(this.#partition.topic, this.#partition.index);
         const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when the jobs before them are finished and their window has passed`;
         return failure('POLICY_VIOLATION', message);
       }
-      const batch = { firstOffset: offset, lastOffset: offset, state: 'archived', deliveryCount: 0 } as const;
-      return this.#write(startOffset, [batch]);
-    });
+      return this.#write(
+        startOffset,
+        offsets.map((at) => ({ firstOffset: at, lastOffset: at, state: 'archived', deliveryCount: 0 })),
+      );
+    }));
   }
 
   /** Raises the start offset up to `offset`. Keeps the cancellations until the share group of the queue has passed them. Only after `open`. */
@@ -108,8 +117,8 @@ export class JobIdState {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
     const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#pauses);
     if (isFailure(state)) return state;
-    const { pages: _, ...snapshot } = state;
-    return { ...snapshot, batches: [...allBatches(state)].filter((batch) => batch.state !== 'available') };
+    const batches = [...allBatches(state)].filter((batch) => batch.state !== 'available');
+    return { ...state, batches };
   }
 
   async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {

@@ -26,13 +26,12 @@ import { brokerCalls, leaderOf, type BrokerCalls, type CallContext } from '../ca
 import { requestKinds } from '../leader-requests.ts';
 import type { LeadershipListener, Partition } from '../partition.ts';
 import { Pauses, RetryPause } from '../pauses.ts';
-import type { CancelOutcome } from '../queue/index.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import type { JobTransaction } from './job-batches.ts';
 import { sizeOfJob } from './job-id-memory.ts';
 import { JobIdState, type JobIdStates } from './job-id-state.ts';
 import { holdersCodec, queryCodec, topicVersion, type IdHolder, type JobQuery } from './job-queries.ts';
-import { PartitionJobs, type PartitionJobsOptions } from './partition-jobs.ts';
+import { PartitionJobs, type JobCancellation, type PartitionJobsOptions } from './partition-jobs.ts';
 
 export interface JobIdsOptions extends CallContext, PartitionJobsOptions {
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
@@ -194,14 +193,16 @@ export class JobIds implements LeadershipListener {
     partition: Partition,
     { id, offset }: { readonly id: string; readonly offset: Offset },
     requester: Requester,
-  ): Promise<CancelOutcome | undefined | Failure> {
+  ): Promise<JobCancellation | undefined | Failure> {
     const invalid = this.checkIds(partition, [id]);
     if (invalid !== undefined) return invalid;
     const jobs = await this.#within(TIMEOUT_MS, this.#jobsOf(partition));
     if (isFailure(jobs)) return retriable(jobs);
     if (jobs.isClosed) return movedError(partition);
     const job = jobs.index.get(id);
-    if (job?.offset !== offset) return undefined;
+    if (job?.offset !== offset) {
+      return this.#led.get(partition)!.state.isCancelled(offset) ? 'cancelled-earlier' : undefined;
+    }
     if (job.transactionOf !== undefined || job.decidedAt >= partition.highWatermark) return UNDECIDED;
     const denied = checkOwner(requester, job.owner.name, `job ${JSON.stringify(id)}`);
     return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));

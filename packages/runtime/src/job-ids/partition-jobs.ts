@@ -37,6 +37,9 @@ export interface PartitionJobsOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
+/** Of several cancellations of a job, only one has the result `cancelled`. */
+export type JobCancellation = CancelOutcome | 'cancelled-earlier';
+
 const READ_BYTES = 256 * 1024;
 const POLL_MS = 5;
 const ACCEPTED_MS = 1_000;
@@ -107,17 +110,22 @@ export class PartitionJobs {
     id: string,
     job: IndexedJob,
     requester: Requester,
-  ): Promise<CancelOutcome | undefined | Failure> {
+  ): Promise<JobCancellation | undefined | Failure> {
     const { sharePartitions, schedules, forwarder } = this.#options;
     const offset = job.offset as Offset;
+    let result: JobCancellation = 'cancelled-earlier';
+    const markCancelled = (): void => {
+      if (!job.isCancelled) result = 'cancelled';
+      job.isCancelled = true;
+    };
     if (job.sourceOffset === undefined) {
       const store = async (): Promise<Failure | undefined> => {
         const failed = job.isCancelled ? undefined : await this.#state.cancel(offset);
-        if (failed === undefined) job.isCancelled = true;
+        if (failed === undefined) markCancelled();
         return failed;
       };
       const outcome = await sharePartitions.cancel(this.#partition, offset, store);
-      return job.isCancelled && outcome === 'finished' ? 'cancelled' : outcome;
+      return job.isCancelled && !isFailure(outcome) ? result : outcome;
     }
     const response =
       (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
@@ -129,8 +137,8 @@ export class PartitionJobs {
         ? failure('OFFSET_NOT_AVAILABLE', 'the job is being delivered')
         : undefined;
     }
-    job.isCancelled = true;
-    return 'cancelled';
+    markCancelled();
+    return result;
   }
 
   get #windowStartMs(): number {

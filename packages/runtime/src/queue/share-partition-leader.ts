@@ -146,6 +146,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Answers that wait until the state is stored. */
   #unanswered: ((outcome: Failure | undefined) => void)[] = [];
   #isStoring = false;
+  readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
+  #cancelTurn: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
   /** Offsets of finished records that are to be delivered again. */
   #redelivered: number[] = [];
   /** Members that wait for records, in the order of their requests. */
@@ -374,7 +376,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const progress = await this.progress();
     if (isFailure(progress)) return progress;
     const records = this.#records!;
-    const outcome = await this.#inTurn(async (): Promise<CancelOutcome | Failure> => {
+    const run = async (): Promise<CancelOutcome | Failure> => {
       const unknown = this.#ended ?? records.checkKnown(offset);
       if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
       if (records.describe(offset).state === 'acquired') return 'active';
@@ -383,7 +385,14 @@ export class SharePartitionLeader implements PartitionWatcher {
       records.cancel(offset, offset);
       this.#changed();
       return 'cancelled';
+    };
+    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
+    const at = this.#cancellations.push(run) - 1;
+    this.#cancelTurn ??= this.#inTurn(() => {
+      this.#cancelTurn = undefined;
+      return Promise.all(this.#cancellations.splice(0).map((each) => each()));
     });
+    const outcome = (await this.#cancelTurn)[at]!;
     return isFailure(outcome) ? outcome : ((await this.#stored()) ?? outcome);
   }
 

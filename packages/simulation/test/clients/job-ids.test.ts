@@ -156,7 +156,8 @@ describe('job IDs', () => {
         'cancelled',
       ]);
       await scene.pause(1_000);
-      expect(await queue.cancel('slow')).to.equal('cancelled');
+      const outcomes = await Promise.all([queue.cancel('slow'), queue.cancel('slow')]);
+      expect(outcomes).to.have.members(['cancelled', 'not-found']);
       await scene.until(() => started.length > 1);
       expect(started).to.deep.equal(['slow', 'last']);
       await queue.add('delayed', { id: 'delayed', delay: '1h' });
