@@ -57,6 +57,10 @@ describe('defaults that follow the memory', () => {
     expect(fitted(4096).names()).to.deep.equal(testConfig('/nowhere').names());
   });
 
+  it('give job IDs a quarter of the heap', () => {
+    expect(fitted(1024).get('job.ids.max.bytes')).to.equal(128 * MIB);
+  });
+
   for (const limitMib of [1024, 2048, 3072]) {
     it(`use most of ${limitMib} MiB, but not all`, () => {
       const neededMib = memoryNeededBytes(fitted(limitMib), (limitMib / 2) * MIB) / MIB;

@@ -37,10 +37,19 @@ export function withMemoryDefaults(
   limitBytes = memoryLimitBytes(),
   heapBytes = getHeapStatistics().heap_size_limit,
 ): BrokerConfig {
+  const withinHeap = withJobIdsIn(config, heapBytes);
   for (let step = STEPS; ; step--) {
-    const lowered = scaled(config, step / STEPS);
+    const lowered = scaled(withinHeap, step / STEPS);
     if (step === 0 || memoryNeededBytes(lowered, heapBytes) <= limitBytes - MARGIN_BYTES) return lowered;
   }
+}
+
+/** Job IDs are objects in the heap, and get up to a quarter of it. */
+function withJobIdsIn(config: BrokerConfig, heapBytes: number): BrokerConfig {
+  const name = 'job.ids.max.bytes';
+  const value = Math.max(1, Math.floor(heapBytes / 4 / MIB)) * MIB;
+  if (config.isSet(name) || value >= config.get(name)) return config;
+  return config.overlaid(new Map([[name, { value, source: SOURCE }]]));
 }
 
 function scaled(config: BrokerConfig, factor: number): BrokerConfig {

@@ -25,7 +25,7 @@ export const shareSpecs = {
     own: true,
     min: 65_536,
     unit: 'bytes',
-    doc: 'The memory for the job IDs of the partitions that a broker leads. An ID takes 180 bytes and 2 for each character. One queue can use up to half of it, and one user four fifths. Then further IDs are rejected with the retriable THROTTLING_QUOTA_EXCEEDED. A new leader loads all stored IDs, also above this limit.',
+    doc: 'The memory for the job IDs of the partitions that a broker leads. An ID takes 180 bytes and 2 for each character. One queue can use up to half of it, and one user four fifths. Then further IDs are rejected with the retriable THROTTLING_QUOTA_EXCEEDED. A new leader loads all stored IDs, also above this limit. The default is lowered to a quarter of the heap.',
   }),
   'share.coordinator.write.timeout.ms': int(5_000, {
     min: 1,
