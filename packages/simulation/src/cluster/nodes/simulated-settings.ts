@@ -27,7 +27,7 @@ export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
 export const JOB_GROUP = 'workers';
 export const STUCK_JOB_GROUP = 'stuck-job';
 /** Small enough for the few jobs of a run. */
-export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 2_000 } as const;
+export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 700 } as const;
 
 export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
   const usual = nodeSettings(configOf(env, variant));
