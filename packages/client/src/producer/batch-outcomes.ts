@@ -134,7 +134,7 @@ export class BatchOutcomes {
       const { recordCount } = batch;
       const first = baseOffset - receipt.baseOffset;
       const isDuplicateJob = dropped && ((index: number): boolean => dropped.has(first + index));
-      this.#succeed({ queue, batch }, { ...receipt, baseOffset, isDuplicateJob });
+      this.#succeed({ queue, batch }, { isDuplicateJob, ...receipt, baseOffset });
       if (baseOffset >= 0) baseOffset += recordCount;
     }
   }

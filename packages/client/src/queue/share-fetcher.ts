@@ -177,7 +177,7 @@ export class ShareFetcher<K, V> {
       const found = metadata.leader(at.topic, at.partition);
       if (found === undefined) metadata.refreshSoon();
       else {
-        const leader = leaders.get(found.id) ?? { ...found, partitions: [] };
+        const leader = leaders.get(found.id) ?? { partitions: [], ...found };
         leader.partitions.push(at);
         leaders.set(found.id, leader);
       }

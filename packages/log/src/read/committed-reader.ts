@@ -42,14 +42,14 @@ export class CommittedReader {
     truncations: number,
   ): CommittedResult | Promise<CommittedResult> {
     if (!result.ok) return result;
-    if (result.sizeBytes === 0) return { ...result, aborted: [] };
+    if (result.sizeBytes === 0) return { aborted: [], ...result };
     if (this.#state.truncations !== truncations) return this.read(offset, options);
     const range = { from: offset, upTo: result.nextOffset };
     const aborted = findAborted(this.#context, this.#state, range);
-    if (!(aborted instanceof Promise)) return { ...result, aborted };
+    if (!(aborted instanceof Promise)) return { aborted, ...result };
     return aborted.then(
       (found) =>
-        this.#state.truncations === truncations ? { ...result, aborted: found } : this.read(offset, options),
+        this.#state.truncations === truncations ? { aborted: found, ...result } : this.read(offset, options),
       (error: unknown) => this.#failed(offset, options, truncations, error),
     );
   }

@@ -78,10 +78,12 @@ export class Findings {
     const { skipped, keyed, expiring, prioritized } = this.#found;
     this.#found = nothing();
     return {
-      ...{ inspection, endOffset, skipped },
+      inspection,
+      endOffset,
+      skipped,
       keyed: isOrdered ? keyed : undefined,
       expiring: expiration === undefined ? undefined : expiring,
-      prioritized: agingMs === undefined ? undefined : { ...prioritized, agingMs },
+      prioritized: agingMs === undefined ? undefined : { agingMs, ...prioritized },
     };
   }
 

@@ -129,7 +129,7 @@ export class ShareFetchPath {
       if (!partition.hasNews(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
       const hasOthers = maxRecords < wish.maxRecords;
-      const result = await partition.deliver(member, { ...wish, maxBytes, maxRecords, hasOthers });
+      const result = await partition.deliver(member, { hasOthers, ...wish, maxBytes, maxRecords });
       // Deliveries from several partitions are stored at the same time.
       results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
       if (isFailure(result)) continue;

@@ -494,7 +494,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   get #settings(): SharePartitionSettings {
     const settings = this.#groupSettings;
     const hasDeadLetters = this.#deadLetterTopic !== undefined;
-    const usual = { ...settings, hasDeadLetters, inspection: settings.rules?.inspection };
+    const usual = { hasDeadLetters, inspection: settings.rules?.inspection, ...settings };
     return this.#options.isMemoryLow() ? { ...usual, ...BROKER_MEMORY.limits } : usual;
   }
 
@@ -602,7 +602,7 @@ export class SharePartitionLeader implements PartitionWatcher {
         outcome,
         wish.withMarkers && this.#groupSettings.rules === undefined && !this.#gate.isLimited,
       );
-      const read = { ...wish, firstOffset, endOffset: outcome.nextOffset, batches };
+      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...wish };
       await this.#reader.inspect(records, read);
       const time = this.#time;
       const acquired = records.acquire(member, this.#gate.limited(read), time);

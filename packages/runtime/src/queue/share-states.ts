@@ -261,5 +261,5 @@ function call<Type, Response>(
   timeoutMs: number,
 ): Promise<Response | Failure> {
   const key = shareStateKey(message.id);
-  return pauses.retry({ ...RETRY, timeoutMs }, () => calls.callCoordinator(SHARE_STATE_TOPIC, key, message));
+  return pauses.retry({ timeoutMs, ...RETRY }, () => calls.callCoordinator(SHARE_STATE_TOPIC, key, message));
 }

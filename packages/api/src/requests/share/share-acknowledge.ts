@@ -86,7 +86,10 @@ function acknowledgementsOf(
       return failure('INVALID_REQUEST', `the reason is longer than ${MAX_REASON_BYTES} bytes`);
     }
     acknowledgements.push({
-      ...{ firstOffset, lastOffset, types, retryDelayMs },
+      firstOffset,
+      lastOffset,
+      types,
+      retryDelayMs,
       deliveryCount: deliveryCount || undefined,
       reason: reason || undefined,
     });

@@ -52,7 +52,13 @@ export const shareFetch = defineRequest({
         permission(wire) ?? context.sharePartitions.find(groupId, address),
       async (partitions) => {
         const fetching = context.sharePartitions.fetch({
-          ...{ partitions, member: memberId, maxRecords, maxBytes, isExact, endsFormerLocks, withMarkers },
+          partitions,
+          member: memberId,
+          maxRecords,
+          maxBytes,
+          isExact,
+          endsFormerLocks,
+          withMarkers,
           minBytes: request.minBytes,
           reportsStarts: request.reportsStarts,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
@@ -109,5 +115,5 @@ function fetchAnswer(
   const { acquired, parts, sizeBytes } = isFailure(result)
     ? { acquired: [], parts: [], sizeBytes: 0 }
     : result;
-  return { ...shareAnswer(context, wire, result), acquired, parts, sizeBytes };
+  return { acquired, parts, sizeBytes, ...shareAnswer(context, wire, result) };
 }
