@@ -6,7 +6,7 @@ export type { InspectedRecords } from './inspection.ts';
 export { JobStates, type JobDescription, type JobState } from './job-states.ts';
 export { OpenDeadLetters, sourceKey } from './open-dead-letters.ts';
 export type { KeyedRecords } from './key-order.ts';
-export type { PrioritizedRecords } from './prioritized-records.ts';
+export { DEFAULT_LEVEL, type PrioritizedRecords } from './prioritized-records.ts';
 export { GRANT_MS, RateWindow, type RateLimit } from './rate-window.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
 export {

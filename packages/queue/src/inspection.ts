@@ -81,6 +81,11 @@ export class Inspection {
     return this.#levels === undefined ? this.#states.firstAvailable : this.#levels.firstAvailable;
   }
 
+  /** See `PriorityLevels.urgency`. */
+  urgency(nowMs: number): number | undefined {
+    return this.#levels?.urgency(nowMs);
+  }
+
   /** Whether a record can be delivered together with `firstAvailable`. Undefined: all of them can. */
   get isWanted(): ((offset: number) => boolean) | undefined {
     const levels = this.#levels;

@@ -113,6 +113,15 @@ export class PriorityLevels {
     return levelIn(this.#blockOf(offset), offset);
   }
 
+  /** The priority of `firstAvailable`, plus the levels that it has gained by its age at the wall-clock time `nowMs`. */
+  urgency(nowMs: number): number | undefined {
+    const offset = this.firstAvailable;
+    if (offset === undefined) return undefined;
+    const { timestampMs } = this.#blockOf(offset)!;
+    const ageMs = timestampMs < 0 ? 0 : Math.max(0, nowMs - timestampMs);
+    return this.levelOf(offset)! + Math.floor(ageMs / this.#agingMs);
+  }
+
   /** How to store the inspected records around this one, which is in the window. Undefined if each run is stored as it is. */
   joinedAround(offset: number): readonly JoinedRun[] | undefined {
     const block = offset < this.#end ? this.#blockOf(offset) : undefined;

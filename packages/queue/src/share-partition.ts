@@ -197,6 +197,11 @@ export class SharePartition {
     return 4 * this.#inspection.countBatches() < maxStoredBatches && !this.#usesIndexPart(1 / 4);
   }
 
+  /** Orders the partitions of a group with priorities: the highest has the record to deliver first. Undefined if no record is known to be available. */
+  urgency({ timestampMs }: ShardTime): number | undefined {
+    return this.#inspection.urgency(timestampMs);
+  }
+
   /** Whether so many records are unfinished that no later ones are read. */
   get isFull(): boolean {
     const { maxIndexBytes, maxStateBytes } = this.settings;

@@ -30,7 +30,7 @@ export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
 }
 
 export interface AddOptions extends SendOptions {
-  /** From 0 to 9. Higher priorities run first, within each partition. Default: 4. */
+  /** From 0 to 9. Higher priorities run first, among the partitions of each broker. Default: 4. */
   readonly priority?: number | undefined;
   /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
   readonly id?: string | undefined;

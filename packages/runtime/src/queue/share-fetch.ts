@@ -119,12 +119,16 @@ export class ShareFetchPath {
     if (!partitions.some((partition) => partition.hasNews(member))) {
       return partitions.map(() => NOTHING);
     }
+    const hasPriorities = partitions.length > 1 && partitions[0]!.hasPriorities;
+    const urgencies = hasPriorities ? await urgenciesOf(partitions, member, wish) : [];
     const taken = Math.min(wish.maxBytes, partitions.length * PARTITION_BYTES);
     if (!(await this.#responses.take(taken))) return partitions.map(() => OVERLOADED);
     let leftBytes = taken;
     let { maxRecords } = wish;
-    for (const at of this.#order(member, partitions)) {
-      if (leftBytes <= 0 || maxRecords <= 0) break;
+    let minUrgency = 0;
+    for (const at of this.#order(member, partitions, urgencies)) {
+      // The member would not know which records of a response are the urgent ones.
+      if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
       const partition = partitions[at]!;
       if (!partition.hasNews(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
@@ -134,6 +138,7 @@ export class ShareFetchPath {
       results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
       if (isFailure(result)) continue;
       leftBytes -= result.sizeBytes;
+      if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
       if (wish.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
     }
@@ -145,12 +150,18 @@ export class ShareFetchPath {
     return answer;
   }
 
-  /** The indexes of the partitions with news, beginning with the one that has not been first for the longest time. */
-  #order(member: string, partitions: readonly SharePartitionLeader[]): readonly number[] {
+  /** The indexes of the partitions with news: the most urgent first, and then the one that has not been first for the longest time. */
+  #order(
+    member: string,
+    partitions: readonly SharePartitionLeader[],
+    urgencies: readonly number[],
+  ): readonly number[] {
     const lastFirst = (at: number): number => this.#lastFirst.get(partitions[at]!) ?? 0;
     const order = [...partitions.keys()]
       .filter((at) => partitions[at]!.hasNews(member))
-      .sort((one, other) => lastFirst(one) - lastFirst(other));
+      .sort(
+        (one, other) => (urgencies[other] ?? 0) - (urgencies[one] ?? 0) || lastFirst(one) - lastFirst(other),
+      );
     if (order[0] !== undefined) this.#lastFirst.set(partitions[order[0]]!, ++this.#requestCount);
     return order;
   }
@@ -180,6 +191,14 @@ class Wait {
     this.isCancelled = true;
     this.end();
   }
+}
+
+function urgenciesOf(
+  partitions: readonly SharePartitionLeader[],
+  member: string,
+  wish: DeliveryWish,
+): Promise<readonly number[]> {
+  return Promise.all(partitions.map(async (each) => (each.hasNews(member) ? each.urgency(member, wish) : 0)));
 }
 
 function availabilities(partitions: readonly SharePartitionLeader[]): number {

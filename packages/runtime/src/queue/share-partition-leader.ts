@@ -16,6 +16,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import {
+  DEFAULT_LEVEL,
   SharePartition,
   type Acknowledgement,
   type AcquiredRange,
@@ -183,6 +184,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#options.partition;
   }
 
+  get hasPriorities(): boolean {
+    return this.#options.settings().rules?.agingMs !== undefined;
+  }
+
   get isRateLimited(): boolean {
     return this.#gate.isLimited;
   }
@@ -238,6 +243,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     const refused = await this.#ready(member, wish.endsFormerLocks);
     if (refused !== undefined) return refused;
     return this.#inTurn(() => this.#read(member, wish));
+  }
+
+  /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
+  async urgency(member: string, wish: DeliveryWish): Promise<number> {
+    if ((await this.#ready(member, wish.endsFormerLocks)) !== undefined) return Infinity;
+    await this.#inTurn(() => this.#reader.lookAhead(this.#records!, READ_BYTES));
+    return this.#records!.urgency(this.#time) ?? DEFAULT_LEVEL;
   }
 
   /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */

@@ -55,4 +55,18 @@ describe('a worker of a queue', () => {
       await scene.until(() => started.length > 52);
       expect(started.slice(50, 53)).to.deep.equal([50, -1, 51]);
     }));
+
+  it('gets the urgent jobs of all partitions of a broker first', () =>
+    ClientScene.run(async (scene) => {
+      await scene.admin.createTopics([{ name: 'jobs', assignments: [[1], [1], [1], [1]] }]);
+      const queue = queueOf(scene, 'worker');
+      for (let at = 0; at < 30; at++) {
+        const priority = at < 24 ? 4 : 9;
+        await queue.add(priority, { priority, key: `${at}` });
+      }
+      const started: number[] = [];
+      queue.process(({ data }) => started.push(data));
+      await scene.until(() => started.length === 30);
+      expect(started.lastIndexOf(9)).to.be.below(6);
+    }));
 });
