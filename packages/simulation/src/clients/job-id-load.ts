@@ -31,6 +31,8 @@ const SETTINGS = {
   'share.isolation.level': 'read_committed',
   'share.record.lock.duration.ms': '1000',
   'share.delivery.count.limit': '100',
+  // The window is measured with wall clocks, which faults set forward by hours.
+  'share.deduplication.window.ms': `${10 * 365 * 86_400_000}`,
 };
 const TIMEOUTS = { 'request.timeout.ms': 1_000 };
 
