@@ -1,19 +1,21 @@
 // Producers add jobs with the same IDs to different partitions, some of them delayed or in transactions that may abort. One client cancels IDs, each
 // once. No run is longer than the window, so only a cancellation frees an ID.
 
-import { Admin, Producer, QueueConsumer, stringDeserializer } from '@tidemark/client';
+import { Admin, Producer, QueueConsumer, stringDeserializer, type Receipt } from '@tidemark/client';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
+import { isNotDue } from './schedule-history.ts';
 import { TopicChanges } from './topic-changes.ts';
 
 interface IdHistory {
   /** The jobs that were stored according to their producer, or were started. */
   readonly stored: Set<string>;
   readonly started: Set<string>;
+  readonly receipts: Receipt[];
   /** Whether an add was confirmed, also as a duplicate. */
   isAdded: boolean;
   /** Whether a cancellation may have freed the ID. */
@@ -76,9 +78,10 @@ export class JobIdLoad {
 
   get missing(): string | undefined {
     if (!this.#isDone) return 'a response to an add or a cancellation of a job with an ID';
-    for (const [id, { stored, started, isAdded, mayBeCancelled }] of this.#ids) {
+    for (const [id, { stored, started, receipts, isAdded, mayBeCancelled }] of this.#ids) {
       const expected = Math.max(stored.size, isAdded ? 1 : 0) - (mayBeCancelled ? 1 : 0);
-      if (started.size < expected) return `the start of the job with the ID ${id}`;
+      const notDue = receipts.filter((receipt) => isNotDue(this.#world, receipt));
+      if (started.size + notDue.length < expected) return `the start of the job with the ID ${id}`;
     }
     return undefined;
   }
@@ -176,13 +179,12 @@ export class JobIdLoad {
     return `${round - this.#prng.below(this.#prng.chance(3) ? 20 : 2)}`;
   }
 
-  #added(
-    { value }: { readonly value: string },
-    { isDuplicateJob }: { readonly isDuplicateJob?: true },
-  ): void {
+  #added({ value }: { readonly value: string }, receipt: Receipt): void {
     const id = value.split('/')[0]!;
     this.#historyOf(id).isAdded = true;
-    if (isDuplicateJob !== true) this.#stored(id, value);
+    if (receipt.isDuplicateJob === true) return;
+    this.#historyOf(id).receipts.push(receipt);
+    this.#stored(id, value);
   }
 
   #stored(id: string, value: string): void {
@@ -197,6 +199,7 @@ export class JobIdLoad {
     const history = {
       stored: new Set<string>(),
       started: new Set<string>(),
+      receipts: [],
       isAdded: false,
       mayBeCancelled: false,
       cancelled: undefined,

@@ -120,16 +120,11 @@ export class ScheduleHistory {
   get missing(): string | undefined {
     for (const [value, { receipt, isCancelled, mayBeCancelled }] of this.#records) {
       if (receipt === undefined || isCancelled || mayBeCancelled || this.#read.has(value)) continue;
-      if (this.#isWaiting(receipt)) continue;
+      if (isNotDue(this.#world, receipt)) continue;
       const { partition, offset } = receipt;
       return `the delivery of ${value} at ${partition}@${offset}`;
     }
     return undefined;
-  }
-
-  /** Whether the record is not due yet by the clock of its coordinator. */
-  #isWaiting(receipt: Receipt): boolean {
-    return this.#world.hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.wallMs());
   }
 
   #checkAbsent(value: string, why: string): void {
@@ -153,6 +148,11 @@ export class ScheduleHistory {
   #report(checker: 'liveness' | 'scheduled-early' | 'scheduled-twice', what: string): void {
     this.#world.violations.report(checker, what);
   }
+}
+
+/** Whether a scheduled record is not due yet by the clock of its coordinator, which a fault may have set back. */
+export function isNotDue({ hosts }: SimWorld, receipt: Receipt): boolean {
+  return hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.wallMs());
 }
 
 /** The record, if `host` coordinates it and it still waits there. */
