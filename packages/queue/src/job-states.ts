@@ -2,6 +2,7 @@
 //
 // Contract: offsets from `endOffset` on have not been read. They are waiting if the log has a record there.
 
+import type { OffsetRange } from './acquisition.ts';
 import { Holds } from './holds.ts';
 import { LastErrors } from './last-errors.ts';
 import {
@@ -14,7 +15,7 @@ import {
   WAITING,
   type Run,
 } from './record-states.ts';
-import { includesOffset, type StateBatch } from './state/share-state.ts';
+import { includesOffset } from './state/share-state.ts';
 
 /** `dead`: the dead letter is not stored yet. */
 export type JobState = 'waiting' | 'active' | 'retrying' | 'dead';
@@ -35,20 +36,20 @@ export class JobStates {
   readonly #states: RecordStates;
   readonly #holds: Holds;
   readonly #errors: LastErrors;
-  #cancelled: readonly StateBatch[] = [];
+  readonly #cancelled: readonly OffsetRange[];
 
-  constructor(states: RecordStates, holds: Holds, errors: LastErrors) {
+  /** `cancelled`: the ranges that the group will skip when it reads them, in ascending order. */
+  constructor(states: RecordStates, holds: Holds, errors: LastErrors, cancelled: readonly OffsetRange[]) {
+    this.#cancelled = cancelled;
     this.#states = states;
     this.#holds = holds;
     this.#errors = errors;
   }
 
-  /** For a partition that the group has never read. `cancelled` are the ranges that it will skip. */
-  static unread(startOffset: number, cancelled: readonly StateBatch[] = []): JobStates {
+  /** For a partition that the group has never read. */
+  static unread(startOffset: number, cancelled: readonly OffsetRange[] = []): JobStates {
     const states = new RecordStates(startOffset);
-    const jobs = new JobStates(states, new Holds(), new LastErrors(states));
-    jobs.#cancelled = cancelled;
-    return jobs;
+    return new JobStates(states, new Holds(), new LastErrors(states), cancelled);
   }
 
   /** The number of records from `endOffset` on that do not wait, because they were cancelled. */

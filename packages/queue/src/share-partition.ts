@@ -5,7 +5,7 @@
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
-import { acquire, type AcquiredRange, type ReadRecords } from './acquisition.ts';
+import { acquire, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { Holds, type Hold } from './holds.ts';
 import {
@@ -31,7 +31,13 @@ import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
 import { allBatches, type PagedState } from './state/paged-state.ts';
-import type { DeathCause, ShareStateChange, StateBatch, StoredHold } from './state/share-state.ts';
+import {
+  includesOffset,
+  type DeathCause,
+  type ShareStateChange,
+  type StateBatch,
+  type StoredHold,
+} from './state/share-state.ts';
 
 export interface SharePartitionSettings {
   /** `share.record.lock.duration.ms` */
@@ -95,6 +101,8 @@ export class SharePartition {
   readonly #holds = new Holds();
   readonly #changed: ChangedRecords;
   readonly #dead = new DeadLetters();
+  /** Cancelled records that the window has not reached, in ascending order. Extending it to them would bypass all limits on reading ahead. */
+  readonly #cancelled: OffsetRange[] = [];
   /** Records before this offset were deleted from the log. */
   #deletedTo = 0;
   #deletedCount = 0;
@@ -105,7 +113,7 @@ export class SharePartition {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
     this.#errors = new LastErrors(this.#states);
-    this.jobs = new JobStates(this.#states, this.#holds, this.#errors);
+    this.jobs = new JobStates(this.#states, this.#holds, this.#errors, this.#cancelled);
     this.#inspection = new Inspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#holds, this.#inspection);
     for (const batch of allBatches(state)) this.#restore(batch, time);
@@ -263,6 +271,7 @@ export class SharePartition {
    */
   inspected(found: InspectedRecords, time: ShardTime): boolean {
     if (found.inspection !== this.settings.inspection) return false;
+    this.#finishCancelled(found.endOffset);
     for (const { firstOffset, lastOffset } of found.skipped) {
       this.#states.extendTo(firstOffset);
       this.#skip(firstOffset, lastOffset);
@@ -277,11 +286,13 @@ export class SharePartition {
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
     const { lockMs, deliveryLimit, maxLocks } = this.settings;
     this.#expire(time.nowMs);
+    const usable = upTo(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
+    this.#finishCancelled(usable.endOffset);
     let hold: Hold | undefined;
     const acquired = acquire(
       this.#states,
       { deliveryLimit, maxLocks, maxRecords: this.#lockableCount },
-      upTo(Math.min(this.#inspection.endOffset, this.#changeableTo), read),
+      usable,
       {
         lock: (run) => {
           hold ??= this.#holds.lock(member, time.nowMs + lockMs);
@@ -385,12 +396,16 @@ export class SharePartition {
     this.#bury(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
-  /** Finishes records without a delivery, also those that were not read yet. Locked records stay with their members. */
+  /**
+   * Finishes records without a delivery. Locked records stay with their members. `takeChanges` has records only once they are read, so the caller
+   * repeats this call after loading the state.
+   */
   cancel(firstOffset: number, lastOffset: number): void {
-    this.#states.extendTo(lastOffset + 1);
-    this.#eachRun(firstOffset, lastOffset, (run) => {
-      if (run.state !== ACQUIRED && !isOver(run.state)) this.#finish(run, ACKNOWLEDGED);
-    });
+    const ranges = this.#cancelled;
+    if (lastOffset < firstOffset || includesOffset(ranges, firstOffset)) return;
+    const at = ranges.findLastIndex((range) => range.firstOffset < firstOffset) + 1;
+    ranges.splice(at, 0, { firstOffset, lastOffset });
+    this.#finishCancelled(this.#states.end);
     this.#advance();
   }
 
@@ -412,7 +427,8 @@ export class SharePartition {
   /** Whether the record will not be delivered again. */
   isFinished(offset: number): boolean {
     const { start, end } = this.#states;
-    return offset < start || (offset < end && isOver(this.#states.stateAt(offset)));
+    if (offset >= end) return includesOffset(this.#cancelled, offset);
+    return offset < start || isOver(this.#states.stateAt(offset));
   }
 
   describe(offset: number): RecordDescription {
@@ -485,6 +501,20 @@ export class SharePartition {
       inspection.changed(run, ACKNOWLEDGED);
       this.#changed.add(run);
     });
+  }
+
+  /** Call this before the window is extended to `endOffset`. */
+  #finishCancelled(endOffset: number): void {
+    let count = 0;
+    for (const { firstOffset, lastOffset } of this.#cancelled) {
+      if (firstOffset > Math.max(endOffset, this.#states.end)) break;
+      count += 1;
+      this.#states.extendTo(lastOffset + 1);
+      this.#eachRun(firstOffset, lastOffset, (run) => {
+        if (run.state !== ACQUIRED && !isOver(run.state)) this.#finish(run, ACKNOWLEDGED);
+      });
+    }
+    if (count > 0) this.#cancelled.splice(0, count);
   }
 
   #expire(nowMs: number): void {

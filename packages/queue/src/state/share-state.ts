@@ -104,7 +104,10 @@ export function mergeBatches(
 }
 
 /** The batches are in offset order. */
-export function includesOffset(batches: readonly StateBatch[], offset: number): boolean {
+export function includesOffset(
+  batches: readonly Pick<StateBatch, 'firstOffset' | 'lastOffset'>[],
+  offset: number,
+): boolean {
   let [low, high] = [0, batches.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
