@@ -4,7 +4,7 @@
 // Contract: each part of the log is read once, and its count is kept. A later call reads only the part in which its range begins, and new records.
 
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
-import { batchRecordCount } from '@tidemark/record';
+import { batchRecordCount, RecordCursor, type Codecs } from '@tidemark/record';
 import type { Partition } from '../partition.ts';
 import { Pace } from '../search/pace.ts';
 import { readJobBatches, type JobBatches } from './job-batches.ts';
@@ -37,14 +37,16 @@ const MAX_CHUNKS = 65_536;
 export class BacklogCounter {
   readonly #partition: Partition;
   readonly #clock: Clock;
+  readonly #codecs: Codecs;
   /** Without gaps. */
   #chunks: Chunk[] = [];
   #isCommitted = false;
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(partition: Partition, clock: Clock) {
+  constructor(partition: Partition, { clock, codecs }: { readonly clock: Clock; readonly codecs: Codecs }) {
     this.#partition = partition;
     this.#clock = clock;
+    this.#codecs = codecs;
   }
 
   count(range: BacklogRange): Promise<BacklogCount | Failure> {
@@ -74,7 +76,7 @@ export class BacklogCounter {
       if (isFailure(read)) return read;
       if (read.nextOffset <= at) break;
       const end = Math.min(read.nextOffset, to, chunk?.to ?? Infinity);
-      const found = recordsIn(read, at, end);
+      const found = recordsIn(read, at, end, this.#codecs);
       if (chunk === undefined && read.isFinal) {
         this.#remember({ from: at, to: end, count: found, sizeBytes: read.sizeBytes });
         index = chunks.length;
@@ -97,11 +99,20 @@ export class BacklogCounter {
   }
 }
 
-function recordsIn({ batches }: JobBatches, first: number, end: number): number {
+function recordsIn({ batches }: JobBatches, first: number, end: number, codecs: Codecs): number {
   let count = 0;
-  for (const { firstOffset, lastOffset, part, from } of batches) {
+  for (const { firstOffset, lastOffset, part, from, to } of batches) {
     const overlap = Math.min(lastOffset + 1, end) - Math.max(firstOffset, first);
-    if (overlap > 0) count += Math.min(overlap, batchRecordCount(part, from));
+    const [size, recordCount] = [lastOffset + 1 - firstOffset, batchRecordCount(part, from)];
+    if (overlap <= 0) continue;
+    if (overlap === size || recordCount === size) {
+      count += Math.min(overlap, recordCount);
+      continue;
+    }
+    // Duplicates and delayed jobs leave gaps. The log has checked the batch.
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    cursor.load(part.subarray(from, to), first);
+    while (cursor.next() && cursor.offset < end) count += 1;
   }
   return count;
 }

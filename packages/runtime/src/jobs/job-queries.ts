@@ -68,17 +68,19 @@ export class JobQueries {
     if (isFailure(scheduled)) return scheduled;
     // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
     const { waiting, active, retrying, dead } = jobs.count();
+    const { cancelledCount } = jobs;
     const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
     const from = Math.max(jobs.endOffset, partition.log.logStartOffset);
     const range = { isCommitted, from, to: partition.highWatermark, deadlineMs };
     const backlog = await this.#counterOf(view).count(range);
     if (isFailure(backlog)) return backlog;
     const oldest = { state: 'waiting', fromOffset: 0, endOffset: range.to, maxCount: 1 } as const;
-    const first = waiting + backlog.count === 0 ? undefined : await readJobPage(this.#options, view, oldest);
+    const first =
+      waiting + backlog.count === cancelledCount ? undefined : await readJobPage(this.#options, view, oldest);
     if (isFailure(first)) return first;
     return {
       ok: true,
-      waiting: waiting + backlog.count - jobs.cancelledCount,
+      waiting: waiting + backlog.count - cancelledCount,
       delayed,
       active: view.hasPausedDeadLetters ? active : active + dead,
       retrying,
@@ -142,7 +144,7 @@ export class JobQueries {
   }
 
   #counterOf({ owner, partition }: View): BacklogCounter {
-    const counter = this.#counters.get(owner) ?? new BacklogCounter(partition, this.#options.clock);
+    const counter = this.#counters.get(owner) ?? new BacklogCounter(partition, this.#options);
     this.#counters.set(owner, counter);
     return counter;
   }
