@@ -372,7 +372,10 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   async progress(): Promise<RecordProgress | Failure> {
-    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    const checked = this.#loaded.then(
+      (failed) => failed ?? (this.#members.size > 0 ? undefined : this.#checkState()),
+    );
+    const failed = await this.#inTime((resolve) => void checked.then(resolve));
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const records = this.#records!;
     records.settings = this.#settings;
