@@ -5,7 +5,7 @@ import type { RecordHeader } from './record-header.ts';
 
 /** A broker drops a record whose ID is taken in its topic. If a record has several, the last one counts. */
 export const JOB_ID_HEADER = 'tidemark.job.id';
-/** The principal that has added a job with an ID. The broker appends it, unless the client is anonymous. */
+/** The principal that has added a job with an ID. The broker replaces that of a client, and adds it unless the client is anonymous. */
 export const JOB_OWNER_HEADER = 'tidemark.job.owner';
 
 /** In UTF-8. */

@@ -73,7 +73,7 @@ export class JobAdmission {
   ): Promise<T | Failure> {
     const { codecs, jobIds } = this.#options;
     const first = request.batches[0]!;
-    const ids = requestedIds(request, codecs, MAX_IDS);
+    const { ids, hasOwner } = requestedIds(request, codecs, MAX_IDS);
     const admitted = ({ duplicates, check }: Claim, bytes: Uint8Array): Promise<T | Failure> =>
       append({
         bytes,
@@ -94,8 +94,8 @@ export class JobAdmission {
     }
     const invalid = jobIds.checkIds(partition, ids.values());
     if (invalid !== undefined) return invalid;
-    const bytes =
-      owner === undefined || owner === ANONYMOUS ? request.bytes : withOwner(request, owner, codecs);
+    const user = owner ?? ANONYMOUS;
+    const bytes = user === ANONYMOUS && !hasOwner ? request.bytes : withOwner(request, user, codecs);
     const transaction = first.isTransactional ? first : undefined;
     return jobIds.claim(partition, { ids, owner, transaction, deadlineMs }, (claim) =>
       admitted(claim, bytes),

@@ -1,6 +1,6 @@
 // Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences do not change.
 
-import { encodeUtf8, isFailure, NO_LIMIT, type Failure, type Offset } from '@tidemark/core';
+import { ANONYMOUS, encodeUtf8, isFailure, NO_LIMIT, type Failure, type Offset } from '@tidemark/core';
 import {
   BatchBuilder,
   compactBatch,
@@ -72,13 +72,14 @@ export function jobsIn(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] 
   return cursor.failure ?? jobs;
 }
 
-/** The IDs in a request, by the index of their record in it. Stops after more than `maxCount`. */
+/** The IDs in a request, by the index of their record in it, and whether one of these records names an owner. Stops after more than `maxCount`. */
 export function requestedIds(
   request: Batches,
   codecs: Codecs,
   maxCount: number,
-): ReadonlyMap<number, string> {
+): { readonly ids: ReadonlyMap<number, string>; readonly hasOwner: boolean } {
   const ids = new Map<number, string>();
+  let hasOwner = false;
   let first = 0;
   for (const { at, sizeBytes, partitionLeaderEpoch, recordCount, hasJobId } of request.batches) {
     // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
@@ -86,11 +87,13 @@ export function requestedIds(
     const cursor = cursorOn(request.bytes.subarray(at, at + sizeBytes), codecs);
     while (hasJobId === true && ids.size <= maxCount && cursor.next()) {
       const job = jobHeaders(cursor.headers());
-      if (job !== undefined) ids.set(first + cursor.offset, job.id);
+      if (job === undefined) continue;
+      ids.set(first + cursor.offset, job.id);
+      hasOwner ||= job.owner !== ANONYMOUS;
     }
     first += recordCount;
   }
-  return ids;
+  return { ids, hasOwner };
 }
 
 /** The request with `owner` as the last header of each job with an ID. */

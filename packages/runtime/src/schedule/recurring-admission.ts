@@ -12,7 +12,13 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import { BatchBuilder, checkExpiration, requestedDelivery, type RecordHeader } from '@tidemark/record';
+import {
+  BatchBuilder,
+  checkExpiration,
+  JOB_ID_HEADER,
+  requestedDelivery,
+  type RecordHeader,
+} from '@tidemark/record';
 import { decodePayload, type Destination, type Pause, type RecurringRecord } from '@tidemark/schedule';
 import type { InternalProducer } from '../internal-producer.ts';
 
@@ -50,6 +56,10 @@ function checkHeaders(
   nowMs: TimestampMs,
   dueMs: TimestampMs,
 ): Failure | undefined {
+  if (headers.some(({ key }) => key === JOB_ID_HEADER)) {
+    const message = `a recurring record would add many jobs with the same ID: remove the header ${JOB_ID_HEADER}`;
+    return failure('INVALID_RECORD', message);
+  }
   const requested = requestedDelivery(headers, nowMs);
   return isFailure(requested) ? requested : checkExpiration(headers, dueMs);
 }
