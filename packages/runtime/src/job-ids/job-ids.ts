@@ -17,6 +17,7 @@ import {
   type Offset,
   type PartitionIndex,
   type ProducerId,
+  type TopicId,
 } from '@tidemark/core';
 import { levelTooLow } from '@tidemark/controller';
 import type { StateBatch } from '@tidemark/queue';
@@ -173,8 +174,11 @@ export class JobIds implements LeadershipListener {
       const holders = await this.#query(partition, [id], -1, undefined);
       if (isFailure(holders)) return holders;
       if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
-      if (holders.length > 0)
-        return holders.reduce((one, other) => (other.addedMs > one.addedMs ? other : one));
+      // A new leader may have begun the window of a finished job again.
+      const [holder] = holders.toSorted(
+        (one, other) => Number(one.isFinished) - Number(other.isFinished) || other.addedMs - one.addedMs,
+      );
+      if (holder !== undefined) return holder;
       // The job may be at a leader that this broker has not heard of.
       const barrier = await this.#options.readBarrier();
       if (isFailure(barrier)) return barrier;
@@ -183,6 +187,14 @@ export class JobIds implements LeadershipListener {
     const found =
       this.checkIds(partition, [id]) ?? led.pauses.retry({ ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
     return found instanceof Promise ? found.then(retriable) : found;
+  }
+
+  /** Those of the IDs that belong to unfinished jobs of a queue. Any broker can call it. Errors are retriable. */
+  async unfinished(topicId: TopicId, ids: readonly string[]): Promise<readonly string[] | Failure> {
+    const holders = await this.#query({ topicId }, ids, -1, undefined);
+    if (isFailure(holders)) return retriable<never>(holders);
+    if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
+    return holders.filter(({ isFinished }) => !isFinished).map(({ id }) => id);
   }
 
   /**
@@ -249,7 +261,7 @@ export class JobIds implements LeadershipListener {
 
   /** Sends one query to each leader of the topic. */
   async #query(
-    { topicId }: Partition,
+    { topicId }: Pick<Partition, 'topicId'>,
     ids: readonly string[],
     claimant: number,
     { producerId, producerEpoch }: JobTransaction = { producerId: -1, producerEpoch: -1 },
@@ -295,7 +307,11 @@ export class JobIds implements LeadershipListener {
     const jobs = await this.#jobsOf(partition);
     if (isFailure(jobs)) return jobs;
     const failed = await jobs.refresh(query.ids);
-    if (failed !== undefined || jobs.isClosed) return failed ?? movedError(partition);
+    if (failed !== undefined) return failed;
+    const needsProgress = query.claimant === -1 && query.ids.some((id) => jobs.index.get(id) !== undefined);
+    const progress = needsProgress ? await this.#options.sharePartitions.progress(partition) : undefined;
+    if (isFailure(progress)) return progress;
+    if (jobs.isClosed) return movedError(partition);
     const { index, highWatermark, log } = partition;
     const { claimant, producerId, producerEpoch } = query;
     const rivals = claimant === -1 || claimant === index ? [] : [...this.#led.get(partition)!.claims];
@@ -311,6 +327,8 @@ export class JobIds implements LeadershipListener {
           log.producer(producerId as ProducerId)?.epoch === producerEpoch;
         const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark);
         const isDelayed = job.sourceOffset !== undefined;
+        const unknown = isDelayed ? undefined : progress?.checkKnown(offset);
+        if (unknown !== undefined) return unknown;
         holders.push({
           id,
           partition: index,
@@ -318,6 +336,7 @@ export class JobIds implements LeadershipListener {
           transactionOf,
           offset,
           isDelayed,
+          isFinished: !isDelayed && progress?.isFinished(offset) === true,
           addedMs: Math.max(0, addedMs),
         });
       } else if (claimant < index) for (const rival of rivals) rival.delete(id);
@@ -329,6 +348,7 @@ export class JobIds implements LeadershipListener {
           transactionOf: -1,
           offset: -1,
           isDelayed: false,
+          isFinished: false,
           addedMs: 0,
         });
       }

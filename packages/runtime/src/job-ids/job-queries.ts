@@ -28,6 +28,8 @@ const holderCodec = struct({
   transactionOf: large,
   offset: large,
   isDelayed: flag,
+  /** Only for a query that adds nothing. */
+  isFinished: flag,
   addedMs: large,
 });
 export const holdersCodec = listOf(holderCodec);

@@ -4,6 +4,7 @@
 // closure. Its copies are then written until they are stored, by a later leader from its first request on.
 
 import {
+  encodeUtf8,
   failure,
   isFailure,
   type Clock,
@@ -15,8 +16,15 @@ import {
 } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
 import { sourceKey } from '@tidemark/queue';
-import { readBatchHeader, type Codecs, type DeadLetterHeaders } from '@tidemark/record';
+import {
+  JOB_OWNER_HEADER,
+  jobHeaders,
+  readBatchHeader,
+  type Codecs,
+  type DeadLetterHeaders,
+} from '@tidemark/record';
 import type { InternalProducer } from '../internal-producer.ts';
+import type { JobIds } from '../job-ids/index.ts';
 import type { Partition } from '../partition.ts';
 import { Pauses } from '../pauses.ts';
 import { committedWithin } from '../produce.ts';
@@ -33,6 +41,7 @@ export interface DeadLetterIndexOptions {
   readonly image: () => MetadataImage;
   readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'validate' | 'write'>;
   readonly producers: ResendProducers;
+  readonly jobIds: Pick<JobIds, 'unfinished'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
@@ -173,11 +182,18 @@ export class DeadLetterIndex {
     if (behind !== undefined) return behind;
     const read = await readLetters(this.#partition, this.#options.codecs, offsets, CLOSE_BYTES);
     if (isFailure(read)) return read;
+    const open = read.letters.flatMap((letter): OpenLetter[] => {
+      const origin = originIn(letter.headers, this.#groupId);
+      return origin?.topic === topic && this.#scan.open.isOpen(origin, letter.offset)
+        ? [{ ...letter, origin }]
+        : [];
+    });
+    const takenIds = resender === undefined ? undefined : await this.#takenIds(topic, open, deadlineMs);
+    if (isFailure(takenIds)) return takenIds;
     const bySource = new Map<string, OpenLetter[]>();
     let rejection: Failure | undefined;
-    for (const letter of read.letters) {
-      const origin = originIn(letter.headers, this.#groupId);
-      if (origin?.topic !== topic || !this.#scan.open.isOpen(origin, letter.offset)) continue;
+    for (const letter of open) {
+      const { origin } = letter;
       if (origin.isMissing && resender !== undefined) {
         rejection = rejected(
           letter,
@@ -185,8 +201,15 @@ export class DeadLetterIndex {
         );
         continue;
       }
+      const id = jobHeaders(letter.headers)?.id;
+      if (id !== undefined && takenIds?.has(id) === true) {
+        const message = `an unfinished job has its ID ${JSON.stringify(id)}: discard it, or wait until that job is finished`;
+        rejection = rejected(letter, failure('POLICY_VIOLATION', message));
+        continue;
+      }
+      if (id !== undefined) takenIds?.add(id);
       const letters = bySource.get(sourceKey(origin)) ?? [];
-      letters.push({ ...letter, origin });
+      letters.push(letter);
       bySource.set(sourceKey(origin), letters);
     }
     for (const batches = [...bySource.values()]; batches.length > 0;) {
@@ -202,6 +225,22 @@ export class DeadLetterIndex {
     return (
       error ?? { ok: true, closed: this.#scan.closedBy(requestId), rejection, nextOffset: read.nextOffset }
     );
+  }
+
+  /** The IDs of these dead jobs that unfinished jobs have by now. Of two jobs with one ID, only one could be found or cancelled. */
+  async #takenIds(
+    topic: string,
+    letters: readonly StoredLetter[],
+    deadlineMs: number,
+  ): Promise<Set<string> | Failure | undefined> {
+    const queue = topic === this.#groupId ? this.#options.image().topicByName(topic) : undefined;
+    const ids = letters.flatMap(({ headers }) => jobHeaders(headers)?.id ?? []);
+    if (queue === undefined || ids.length === 0) return undefined;
+    const isStored = (): boolean => [...this.#resends.values()].every(Boolean);
+    const taken =
+      (await this.#until(isStored, deadlineMs, `${topic} has not stored the resent jobs`)) ??
+      (await this.#options.jobIds.unfinished(queue.id, ids));
+    return isFailure(taken) ? taken : new Set(taken);
   }
 
   /** Validation, ACLs and the quota apply here, because a resend cannot be rejected after its closure. */
@@ -223,7 +262,7 @@ export class DeadLetterIndex {
       const blocked = writer.check({ topicId: queue.id, owner: resender, source: this.#partition.topic });
       if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
       const batch = resentBatch(letters, clock.wallMs(), { codecs });
-      const invalid = writer.validate(queue.name, batch);
+      const invalid = writer.validate(queue.name, batch, letters.length === 1 ? ownerBytes(letters[0]!) : 0);
       if (invalid !== undefined) return { invalid };
       writer.charge(resender, batch.length);
     }
@@ -351,6 +390,12 @@ export class DeadLetterIndex {
 }
 
 const THROTTLED = failure('THROTTLING_QUOTA_EXCEEDED', 'producer_byte_rate is used up: try again later');
+
+/** Produce has added this header without counting it against `max.message.bytes`. Its lengths take up to 5 bytes. */
+function ownerBytes({ headers }: StoredLetter): number {
+  const job = jobHeaders(headers);
+  return job === undefined ? 0 : 5 + encodeUtf8(JOB_OWNER_HEADER + job.owner).length;
+}
 
 const rejected = ({ offset }: StoredLetter, { error, message }: Failure): Failure =>
   failure(error, `the dead letter at offset ${offset} cannot be resent: ${message}`);

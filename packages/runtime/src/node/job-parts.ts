@@ -2,6 +2,7 @@
 
 import type { BrokerId } from '@tidemark/core';
 import type { InternalProducer } from '../internal-producer.ts';
+import type { JobIds } from '../job-ids/index.ts';
 import { DeadLetterIndexes, JobMetrics, JobQueries } from '../jobs/index.ts';
 import type { MetadataNode } from '../metadata-node.ts';
 import type { ProducerIds } from '../producer-ids.ts';
@@ -26,6 +27,7 @@ export function jobParts(
     readonly internalProducer: InternalProducer;
     readonly sharePartitions: SharePartitions;
     readonly schedules: Schedules;
+    readonly jobIds: JobIds;
   },
 ): JobParts {
   const { metadata, replicas, producerIds, internalProducer } = parts;

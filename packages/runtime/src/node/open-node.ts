@@ -164,7 +164,10 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     internalProducer,
   });
   parts.schedules = schedules;
+  const jobIds = jobIdsOf(ports, settings, { self, metadata, replicas, ...shares, ...schedules });
+  parts.jobIds = jobIds;
   const jobs = jobParts(ports, {
+    jobIds,
     self,
     metadata,
     replicas,
@@ -174,8 +177,6 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     ...schedules,
   });
   parts.jobs = jobs;
-  const jobIds = jobIdsOf(ports, settings, { self, metadata, replicas, ...shares, ...schedules });
-  parts.jobIds = jobIds;
   observer.onBroker?.(replicas, groups);
   observer.onStage?.('opening the partitions');
   await replicas.start();
