@@ -1,7 +1,7 @@
 // Lists, resends and discards the open dead letters of one group in one partition of its dead-letter topic, during one leadership.
 //
 // Contract: a dead letter is closed once. Requests take turns, and each reads all earlier closures before it appends its own. A resend is decided by its
-// closure. Its copies are then written until they are stored, by a later leader from its first request on.
+// closure. Its copies are then written until they are stored, also by a later leader.
 
 import {
   encodeUtf8,
@@ -98,6 +98,8 @@ const PAGE_BYTES = 1024 * 1024;
 const CLOSE_BYTES = 256 * 1024;
 const TIMEOUT_MS = 5_000;
 const POLL_MS = 2;
+/** How long `resume` reads the log before requests have their turn. */
+const RESUME_MS = 200;
 const RETRY = { firstMs: 10, maxMs: 1_000 };
 /** The log has the batch already, or its topic was deleted with all its jobs. */
 const WRITTEN: ReadonlySet<ErrorName> = new Set([
@@ -170,6 +172,12 @@ export class DeadLetterIndex {
     return (
       (await this.#until(isStored, deadlineMs(), `${request.topic} has not stored the resent jobs`)) ?? result
     );
+  }
+
+  /** Continues the resends of former leaders. Their clients may be gone, so this cannot wait for a request. */
+  async resume(): Promise<void> {
+    const { clock } = this.#options;
+    await this.#pauses.retry(RETRY, () => this.#inTurn(() => this.#readAll(clock.monotonicMs() + RESUME_MS)));
   }
 
   end(): void {

@@ -1,5 +1,5 @@
 // Job IDs of `Queue` together with dead jobs, counts, schedules and the offsets of the group.
-import { connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
+import { Admin, connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
 import { expect } from 'chai';
 import { ClientScene, failureOf } from './client-scene.ts';
 
@@ -15,6 +15,30 @@ async function reject(scene: ClientScene, queue: Queue<string>, count: number): 
   await scene.until(async () => (await queue.counts()).dead === count);
   await worker.close();
 }
+
+describe('a resend', () => {
+  it(
+    'is completed without a further request if its client and the brokers crash after the decision',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue<string>('jobs');
+      await queue.add('rejected');
+      await reject(scene, queue, 1);
+      const operator = scene.process('operator');
+      let restarted: Promise<void> | undefined;
+      scene.onCommitted((topic) => {
+        if (topic !== 'jobs-dead' || restarted !== undefined) return;
+        operator.kill();
+        restarted = scene.restartBrokers();
+      });
+      void failureOf(new Admin(operator.options).jobs.closeAll('jobs', 'resend'));
+      await scene.until(() => restarted !== undefined);
+      const done: string[] = [];
+      queue.process(({ data }) => done.push(data));
+      await scene.until(() => done.length > 0);
+      expect(done).to.deep.equal(['rejected']);
+    }),
+  );
+});
 
 describe('job IDs with other features', () => {
   it(
