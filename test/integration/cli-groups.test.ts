@@ -179,9 +179,11 @@ describe('tidemark group and consume -g', function () {
     await tidemark.close();
     const [job] = await json<readonly object[]>(['queue', 'jobs', 'letters']);
     expect(job).to.include({ record: 'letters-dead:0:0', state: 'dead', value: '"hello"' });
-    expect(await json(['queue', 'resend', 'letters', 'letters-dead:0:0'])).to.include({ resent: 1 });
+    expect(await json(['queue', 'resend', 'letters', '--id', 'letter-1'])).to.include({ resent: 1 });
+    expect(await cli(['queue', 'resend', 'letters', '--id', 'letter-1'])).to.include({ code: 4 });
     expect(await cli(['queue', 'discard', 'letters', 'letters-dead:0:0'])).to.include({ code: 4 });
     expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);
+    expect((await cli(['queue', 'cancel', 'leters', 'a'])).stderr).to.contain('queue leters does not exist');
     expect(await cli(['queue', 'pause', 'leters'])).to.include({ code: 4 });
     for (const [command, isPaused] of [
       ['pause', true],
@@ -189,6 +191,8 @@ describe('tidemark group and consume -g', function () {
     ] as const) {
       await json(['queue', command, 'letters']);
       expect(await json(['queue', 'describe', 'letters'])).to.include({ isPaused, rateLimit: null });
+      const rows = await json<readonly { readonly name: string }[]>(['queue', 'list']);
+      expect(rows.find(({ name }) => name === 'letters')).to.include({ isPaused });
     }
     expect(await json(['queue', 'find', 'letters', 'letter-1'])).to.include({ state: 'waiting' });
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 0 });

@@ -1,6 +1,6 @@
 // Declares `tidemark queue ...`.
 import { Argument, Option, type Command } from 'commander';
-import { countArgument, runs, withCluster, type Host } from './command.ts';
+import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
 
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
@@ -86,6 +86,7 @@ A queue is a topic and the share group with the same name.`,
       .description('Add dead jobs to their queue again, with new attempts')
       .addArgument(queue())
       .addArgument(deadJobs())
+      .option('--id <id>', 'the dead job with this ID; repeat for more', collect)
       .option('--all', 'all jobs that are dead now'),
     async () => (await loadJobs()).resendJobs,
   );
@@ -95,6 +96,7 @@ A queue is a topic and the share group with the same name.`,
       .description('Remove jobs from the list of dead jobs; this cannot be undone')
       .addArgument(queue())
       .addArgument(deadJobs())
+      .option('--id <id>', 'the dead job with this ID; repeat for more', collect)
       .option('--all', 'all jobs that are dead now')
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadJobs()).discardJobs,

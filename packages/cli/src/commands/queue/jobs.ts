@@ -9,6 +9,7 @@ import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
 import { parseRecordName, type RecordName } from '../../partition-selection.ts';
 import { confirm } from '../confirmation.ts';
+import { requireQueue } from './require-queue.ts';
 
 interface ListOptions {
   readonly state?: JobState;
@@ -19,6 +20,7 @@ interface ListOptions {
 interface CloseOptions {
   readonly all?: boolean;
   readonly yes?: boolean;
+  readonly id?: readonly string[];
 }
 
 const recordName = ({ topic, partition, offset }: RecordName): string => `${topic}:${partition}:${offset}`;
@@ -69,7 +71,7 @@ export async function listJobs(
   if (last !== undefined && state === undefined) throw usageFailure('--after needs --state');
   const after = last === undefined ? undefined : { record: parseRecordName(last) };
   const jobs = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue!, { skipTopicCreation: true });
+    await requireQueue(admin, queue!);
     const lists: (readonly StoredJob[])[] = [];
     for (const each of state === undefined ? jobStates : [state]) {
       const listed = await admin.jobs.list(queue!, each, { limit, after });
@@ -94,7 +96,7 @@ export async function findJob(
   [queue = '', id = '']: readonly string[],
 ): Promise<undefined> {
   const job = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue);
+    await requireQueue(admin, queue);
     return admin.jobIds.find(queue, id);
   });
   if (job === undefined) throw noSuchJob(queue, id);
@@ -110,7 +112,7 @@ export async function cancelJob(
   [queue = '', id = '']: readonly string[],
 ): Promise<undefined> {
   const outcome = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue);
+    await requireQueue(admin, queue);
     return admin.jobIds.cancel(queue, id);
   });
   if (outcome === 'not-found') throw noSuchJob(queue, id);
@@ -147,21 +149,30 @@ export const discardJobs = (
 async function closeJobs(
   context: CommandContext,
   action: 'discard' | 'resend',
-  [queue = '', ...names]: readonly string[],
-  { all = false, yes = false }: CloseOptions,
+  [queue = '', ...records]: readonly string[],
+  { all = false, yes = false, id: ids = [] }: CloseOptions,
 ): Promise<undefined> {
   const hint = `list the dead jobs with \`tidemark queue jobs ${queue} --state dead\``;
-  if (all === names.length > 0) throw usageFailure('give either records or --all', hint);
-  const records = [...new Set(names)].map((name) => parseRecordName(name, hint));
+  if (all === records.length + ids.length > 0) throw usageFailure('give either records, --id or --all', hint);
+  const locations = [...new Set(records)].map((name) =>
+    parseRecordName(name, `for the ID of a job, use --id; or ${hint}`),
+  );
   if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
   const notOpen: string[] = [];
   const count = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(queue, { skipTopicCreation: true });
+    await requireQueue(admin, queue);
     if (all) return admin.jobs.closeAll(queue, action);
-    for (const record of records) {
-      if (!(await admin.jobs.close(queue, action, { record }))) notOpen.push(recordName(record));
+    let closed = 0;
+    for (const record of locations) {
+      if (await admin.jobs.close(queue, action, { record })) closed++;
+      else notOpen.push(recordName(record));
     }
-    return records.length - notOpen.length;
+    for (const id of new Set(ids)) {
+      const job = await admin.jobIds.find(queue, id);
+      if (job?.state === 'dead' && (await admin.jobs.close(queue, action, job))) closed++;
+      else notOpen.push(id);
+    }
+    return closed;
   });
   const done = action === 'resend' ? 'resent' : 'discarded';
   const text = `${done} ${count} dead ${count === 1 ? 'job' : 'jobs'} of ${queue}\n`;

@@ -12,11 +12,14 @@ import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
+import { requireQueue } from './require-queue.ts';
 
 interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
   readonly name: string;
   readonly isUpperBound: boolean;
   readonly oldestWaitingAgeMs: number | null;
+  readonly isPaused: boolean;
+  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
 }
 
 const countText = (row: QueueRow, state: JobState): string =>
@@ -33,6 +36,7 @@ const queueColumns: readonly Column<QueueRow>[] = [
     align: 'right',
   })),
   { header: 'oldest', cell: ageText, align: 'right' },
+  { header: 'paused', cell: ({ isPaused }) => (isPaused ? 'yes' : 'no') },
 ];
 
 const workerColumns: readonly Column<JobWorker>[] = [
@@ -75,11 +79,10 @@ async function queueNames({ io }: CommandContext, admin: Admin): Promise<readonl
 
 export async function describeQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   const queue = await withAdmin(context.cluster, async (admin) => {
-    await admin.describeTopic(name!, { skipTopicCreation: true });
+    await requireQueue(admin, name!);
     const [deadLetterTopic = null] = await admin.deadLetters.topics([name!]);
     return {
       ...(await rowOf(admin, name!)),
-      ...(await controlsOf(admin, name!)),
       deadLetterTopic,
       workers: await workersOf(admin, name!),
     };
@@ -111,7 +114,7 @@ export const resumeQueue = (context: CommandContext, [name]: readonly string[]):
 async function setPaused(context: CommandContext, name: string, isPaused: boolean): Promise<undefined> {
   await withAdmin(context.cluster, async (admin) => {
     // The settings of a group can be changed before it exists, so a misspelled name would succeed.
-    await admin.describeTopic(name, { skipTopicCreation: true });
+    await requireQueue(admin, name);
     const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
     const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
     if (altered?.error !== undefined) throw altered.error;
@@ -124,13 +127,7 @@ async function setPaused(context: CommandContext, name: string, isPaused: boolea
   return undefined;
 }
 
-async function controlsOf(
-  admin: Admin,
-  name: string,
-): Promise<{
-  readonly isPaused: boolean;
-  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
-}> {
+async function controlsOf(admin: Admin, name: string): Promise<Pick<QueueRow, 'isPaused' | 'rateLimit'>> {
   const [described] = await admin.describeConfigs([{ type: 'group', name }]);
   if (described!.error !== undefined) throw described!.error;
   const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
@@ -142,7 +139,8 @@ async function controlsOf(
 
 async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
   const { counts, oldestWaitingAgeMs = null } = await admin.jobs.status(name);
-  return { name, ...counts, isUpperBound: counts.isUpperBound ?? false, oldestWaitingAgeMs };
+  const controls = await controlsOf(admin, name);
+  return { name, ...counts, isUpperBound: counts.isUpperBound ?? false, oldestWaitingAgeMs, ...controls };
 }
 
 async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker[]> {
