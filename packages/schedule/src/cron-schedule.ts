@@ -130,7 +130,7 @@ function translateQuartz(quartz: string, expression: string): readonly Part<stri
   if ((parts[DAY_OF_MONTH] === '?') === (parts[DAY_OF_WEEK] === '?')) {
     return invalid(
       expression,
-      'must have ? in either day-of-month or day-of-week, and a value in the other one',
+      'must have ? in either day-of-month or day-of-week, and a value in the other one; with six fields, Sunday is 1, so prefer names such as MON',
     );
   }
   const isDay = (at: number): boolean => at === DAY_OF_MONTH || at === DAY_OF_WEEK;

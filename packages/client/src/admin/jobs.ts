@@ -91,12 +91,7 @@ export class JobCalls {
     state: JobState,
     { limit = 100, after }: ListJobsOptions = {},
   ): Promise<StoredJob[]> {
-    if (!jobStates.includes(state)) {
-      throw new TidemarkError(
-        'INVALID_REQUEST',
-        `the state is ${inspect(state)}; use one of ${jobStates.join(', ')}`,
-      );
-    }
+    requireJobState(state);
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
       ...(state === 'dead' ? await this.deadLetterPartitions(queue) : []),
@@ -269,6 +264,15 @@ export class JobCalls {
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: queue, topic, partition }));
   }
+}
+
+/** Throws INVALID_REQUEST. */
+export function requireJobState(state: JobState): void {
+  if (jobStates.includes(state)) return;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `the state is ${inspect(state)}; use one of ${jobStates.join(', ')}`,
+  );
 }
 
 /** JavaScript callers may pass anything, such as the ID of a job. Throws INVALID_REQUEST. */

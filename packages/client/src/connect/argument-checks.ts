@@ -23,6 +23,12 @@ export function requireHandler(handler: unknown, usage: string): void {
   );
 }
 
+/** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
+export function requireText(what: string, value: unknown, usage: string): void {
+  if (typeof value === 'string') return;
+  throw new TidemarkError('INVALID_REQUEST', `${what} is ${inspect(value)}, not a string; call ${usage}`);
+}
+
 /** Throws INVALID_TOPIC_EXCEPTION. `suffix` is the longest one that related topics add to the name. */
 export function requireName(what: string, name: string, suffix = ''): void {
   const maxLength = MAX_TOPIC_NAME_LENGTH - suffix.length;

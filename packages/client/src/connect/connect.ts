@@ -1,6 +1,8 @@
 // `connect()`: queues, topics and transactions with safe defaults and without a setup step. A layer over the producer and the consumers.
 import process from 'node:process';
-import { clientConfigs } from '@tidemark/core';
+import { inspect } from 'node:util';
+import { clientConfigs, TidemarkError } from '@tidemark/core';
+import { jobHeaders } from '@tidemark/record';
 import { configOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { failureText } from '../thrown-text.ts';
@@ -31,6 +33,14 @@ const connectOptions = knownProperties<ConnectOptions>({
  * an invalid address or setting.
  */
 export function connect(brokers: string | readonly string[], options: ConnectOptions = {}): Tidemark {
+  if (typeof brokers !== 'string' && !Array.isArray(brokers)) {
+    // Such an object can contain a password.
+    const given = typeof brokers === 'object' ? 'an object' : inspect(brokers);
+    throw new TidemarkError(
+      'INVALID_CONFIG',
+      `brokers is ${given}; call for example connect('localhost:9290')`,
+    );
+  }
   requireKnown('connect', connectOptions, options);
   configOf(clientConfigs, options.config);
   const { onError = warnOfError, ...shared } = options;
@@ -79,7 +89,9 @@ export class Tidemark {
 
 const warnOfError: ErrorListener = (error, record) => {
   const place = record === undefined ? '' : `${record.topic}:${record.partition}:${record.offset}: `;
-  process.emitWarning(place + failureText(error), 'TidemarkWarning');
+  const id = record && jobHeaders(record.headers)?.id;
+  const job = id === undefined ? '' : `job ${JSON.stringify(id)}: `;
+  process.emitWarning(place + job + failureText(error), 'TidemarkWarning');
 };
 
 /** A failing logger must not stop a worker or change the outcome of a job. */

@@ -68,6 +68,16 @@ export class Provisioner {
     });
   }
 
+  /** Reads the topic's settings, because that read is linearizable. The metadata of a broker may lack a new topic. */
+  hasTopic(name: string): Promise<boolean> {
+    return this.#retried(async () => {
+      const [described] = await this.admin.describeConfigs([{ type: 'topic', name }]);
+      const { error } = described!;
+      if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+      return error === undefined;
+    });
+  }
+
   /** Creates a topic of `ensureTopic` again if it was deleted. Never rejects: the calls that need it report their own errors. */
   restoreTopic(name: string): Promise<void> {
     const topic = this.#topics.get(name);
@@ -132,7 +142,14 @@ export class Provisioner {
 
   async #alter(alteration: ConfigAlteration): Promise<void> {
     const [altered] = await this.admin.alterConfigs([alteration]);
-    if (altered?.error !== undefined) throw altered.error;
+    const error = altered?.error;
+    if (error === undefined) return;
+    if (error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;
+    const flags = Object.entries(alteration.changes).map(([key, value]) =>
+      value === null ? `--unset ${key}` : `--set ${key}=${value}`,
+    );
+    const remedy = `allow alter-configs, or let an operator run: tidemark group alter ${alteration.resource.name} ${flags.join(' ')}`;
+    throw new TidemarkError(error.error, `${error.detail}; ${remedy}`, { cause: error });
   }
 
   /** The admin client sends a change only once. These changes can be repeated. */

@@ -91,6 +91,17 @@ export async function restoreQueueGroup(
   await configureQueueGroup(provisioner, group, own.size === 0 ? options : {}, 'worker');
 }
 
+/** True if the queue has neither a topic nor dead jobs of a deleted one. False if the user may not find out. */
+export async function isUnusedQueue(provisioner: Provisioner, name: string): Promise<boolean> {
+  try {
+    if (await provisioner.hasTopic(name)) return false;
+    return !(await provisioner.settingsOf({ type: 'group', name })).has(DEAD_LETTER_TOPIC_CONFIG);
+  } catch (error) {
+    if (isDenied(error)) return false;
+    throw error;
+  }
+}
+
 /** A group cannot have both kinds of delays. */
 function retrySettings(policy: RetryPolicy): Settings {
   const isList = policy.kind === 'list';

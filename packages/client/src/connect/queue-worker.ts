@@ -17,6 +17,8 @@ type LockedJob = Job<string, Uint8Array>;
 
 /** What the handler of a queue receives. */
 export class QueueJob<T> {
+  /** Undefined if the job was added without an ID. */
+  readonly id: string | undefined;
   readonly data: T;
   readonly key: string | undefined;
   /** 1 for the first attempt. */
@@ -27,16 +29,12 @@ export class QueueJob<T> {
 
   /** @internal */
   constructor(job: LockedJob, data: T) {
+    this.id = jobHeaders(job.record.headers)?.id;
     this.data = data;
     this.key = job.record.key ?? undefined;
     this.attempt = job.deliveryCount;
     this.record = job.record;
     this.#job = job;
-  }
-
-  /** Undefined if the job was added without an ID. */
-  get id(): string | undefined {
-    return jobHeaders(this.record.headers)?.id;
   }
 
   /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */

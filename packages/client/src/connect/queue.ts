@@ -1,20 +1,27 @@
 // A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import type { Admin } from '../admin/admin.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
-import type { JobCalls, JobReference, ListJobsOptions } from '../admin/jobs.ts';
+import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { settledWithin } from '../pause.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown, type PropertyCheck } from '../settings/known-properties.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
-import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
+import {
+  requireDeadLetterTopic,
+  requireHandler,
+  requireName,
+  requireText,
+  requireWhole,
+} from './argument-checks.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, resultOf } from './job-results.ts';
 import { once } from './provisioner.ts';
 import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
-import { configureQueueGroup, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
+import { configureQueueGroup, isUnusedQueue, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
 import { ensureQueueTopic, watchRecreation } from './queue-retention.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
@@ -57,6 +64,8 @@ export interface ProcessOptions extends TimeLimitOptions {
 }
 
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
+const NO_REMOVAL = 'leave it out: retention deletes completed jobs, and dead ones stay until discard()';
+const NO_NAMES = 'jobs have no names; call add(data, options)';
 const queueOptions = knownProperties<QueueOptions<never>>(
   {
     attempts: true,
@@ -68,7 +77,12 @@ const queueOptions = knownProperties<QueueOptions<never>>(
     serializer: true,
     deserializer: true,
   },
-  { limiter: 'use rateLimit' },
+  {
+    limiter: 'use rateLimit',
+    connection: 'pass the addresses of the brokers to connect()',
+    defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
+    concurrency: 'set it in process(handler, options)',
+  },
 );
 const addOptions = knownProperties<AddOptions>(
   { id: true, key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
@@ -78,6 +92,9 @@ const addOptions = knownProperties<AddOptions>(
     repeat: 'use cron()',
     jobId: 'use id',
     deduplication: 'use id, and deduplicationWindow of the queue',
+    group: 'use key',
+    removeOnComplete: NO_REMOVAL,
+    removeOnFail: NO_REMOVAL,
   },
 );
 const cronOptions = knownProperties<CronOptions>(
@@ -93,8 +110,23 @@ const requestOptions = knownProperties<QueueRequestOptions>({
 const listOptions = knownProperties<ListJobsOptions>({ limit: true, after: true });
 const processOptions = knownProperties<ProcessOptions>(
   { concurrency: true, maxProcessingTime: true },
-  { limiter: `use rateLimit, and ${PER_QUEUE}`, rateLimit: PER_QUEUE },
+  {
+    limiter: `use rateLimit, and ${PER_QUEUE}`,
+    rateLimit: PER_QUEUE,
+    attempts: PER_QUEUE,
+    backoff: PER_QUEUE,
+  },
 );
+
+/** Data that is text may be the name in BullMQ's `add(name, data)`. */
+const addOptionsAfterText: PropertyCheck = (given) => {
+  const problem = addOptions(given);
+  return problem && `${problem} (${NO_NAMES})`;
+};
+
+/** BullMQ's six fields have no `?`. For every day of the week, they mean the same as in Quartz. */
+const withEveryWeekday = (expression: string): string =>
+  expression.replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?');
 
 const addResult = (receipt?: Receipt): AddResult =>
   receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
@@ -109,6 +141,7 @@ export class Queue<T = unknown, R = unknown> {
   readonly #restore: () => Promise<void>;
   readonly #onStored: NonNullable<Write['onStored']>;
   #groupOptions: GroupOptions;
+  #isInUse = false;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
@@ -126,7 +159,10 @@ export class Queue<T = unknown, R = unknown> {
     this.#format = new DataFormat(name, options);
     this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow };
     this.#onStored = watchRecreation(clients, name);
-    const createTopic = once(() => ensureQueueTopic(clients.provisioner, { name, partitions }));
+    const createTopic = once(() => {
+      this.#isInUse = true;
+      return ensureQueueTopic(clients.provisioner, { name, partitions });
+    });
     this.#setUpToProcess = once(async () => {
       await createTopic();
       await configureQueueGroup(clients.provisioner, name, this.#groupOptions, 'worker');
@@ -143,10 +179,13 @@ export class Queue<T = unknown, R = unknown> {
    * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same `key`
    * run one after the other, in the order in which they become due.
    */
-  add(data: T, options: AddOptions = {}): Promise<AddResult> {
+  add(data: T, options?: AddOptions): Promise<AddResult>;
+  add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
     return this.#clients.write(
       () => {
-        requireKnown('add', addOptions, options);
+        if (third !== undefined)
+          throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NO_NAMES}`);
+        requireKnown('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
         return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
       },
       options.transaction,
@@ -155,20 +194,16 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /** The delayed, waiting, active, retrying or dead job with this ID. Undefined if there is none, for example because it was completed. */
-  find(id: string): Promise<JobInfo<T> | undefined> {
-    return this.#clients.call(async () => {
-      await this.#setUpToAdd();
-      const job = await this.#clients.provisioner.admin.jobIds.find(this.name, id);
-      return job && jobInfo(job, this.#format);
-    });
+  async find(id: string): Promise<JobInfo<T> | undefined> {
+    requireJobId(id);
+    const job = await this.#ifUsed(({ jobIds }) => jobIds.find(this.name, id), undefined);
+    return job && jobInfo(job, this.#format);
   }
 
   /** Removes a delayed, waiting or retrying job. Only after `'cancelled'` it is certain that the job does not start. */
-  cancel(id: string): Promise<CancelJobOutcome> {
-    return this.#clients.call(async () => {
-      await this.#setUpToAdd();
-      return this.#clients.provisioner.admin.jobIds.cancel(this.name, id);
-    });
+  async cancel(id: string): Promise<CancelJobOutcome> {
+    requireJobId(id);
+    return this.#ifUsed(({ jobIds }) => jobIds.cancel(this.name, id), 'not-found');
   }
 
   /**
@@ -177,23 +212,32 @@ export class Queue<T = unknown, R = unknown> {
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {
+      requireText('the expression', expression, 'cron(name, expression, data, options)');
       requireKnown('cron', cronOptions, options);
       const { topic, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
       await this.#setUpToAdd();
       await this.#clients.provisioner.restoreTopic(this.name);
-      const record = { topic, partition: 0, name, cron: expression, timeZone, value, headers };
+      const record = {
+        topic,
+        partition: 0,
+        name,
+        cron: withEveryWeekday(expression),
+        timeZone,
+        value,
+        headers,
+      };
       return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
     });
   }
 
   /** Resolves with false if the queue has no schedule with this name. */
   removeCron(name: string): Promise<boolean> {
-    return this.#clients.call(async () => {
-      await this.#setUpToAdd();
-      const { schedules } = this.#clients.provisioner.admin;
-      return (await schedules.cancelRecurring({ topic: this.name, partition: 0 }, name)) === 'CANCELLED';
-    });
+    const partition = { topic: this.name, partition: 0 };
+    return this.#ifUsed(
+      async ({ schedules }) => (await schedules.cancelRecurring(partition, name)) === 'CANCELLED',
+      false,
+    );
   }
 
   /**
@@ -227,8 +271,8 @@ export class Queue<T = unknown, R = unknown> {
    * the last attempt or an `UnrecoverableError`. A job can run twice, for example if a worker crashes just before its result is stored.
    */
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
-    requireKnown('process', processOptions, options);
     requireHandler(handler, 'process(handler, options)');
+    requireKnown('process', processOptions, options);
     const { concurrency = 1 } = options;
     requireWhole('concurrency', concurrency, 1);
     const maxProcessingMs = timeLimitMs(options);
@@ -271,41 +315,46 @@ export class Queue<T = unknown, R = unknown> {
 
   /** The number of jobs in each state. */
   counts(): Promise<JobCounts> {
-    return this.#withJobs(async (jobs) => (await jobs.status(this.name)).counts);
+    const none = { waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 };
+    return this.#ifUsed(async ({ jobs }) => (await jobs.status(this.name)).counts, none);
   }
 
   /** Lists jobs by partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
+    requireJobState(state);
     requireKnown('list', listOptions, options);
     requireWhole('limit', options.limit, 1);
-    const listed = await this.#withJobs((jobs) => jobs.list(this.name, state, options));
+    const listed = await this.#ifUsed(({ jobs }) => jobs.list(this.name, state, options), []);
     return listed.map((job) => jobInfo(job, this.#format));
   }
 
   /** Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. */
   resend(job: JobReference): Promise<boolean> {
-    return this.#withJobs((jobs) => jobs.close(this.name, 'resend', job));
+    return this.#ifUsed(({ jobs }) => jobs.close(this.name, 'resend', job), false);
   }
 
   /** Resends the jobs that are dead now, and resolves with their number. */
   resendAll(): Promise<number> {
-    return this.#withJobs((jobs) => jobs.closeAll(this.name, 'resend'));
+    return this.#ifUsed(({ jobs }) => jobs.closeAll(this.name, 'resend'), 0);
   }
 
   /** Removes a job from the dead ones. Resolves with false if it was already resent or discarded. */
   discard(job: JobReference): Promise<boolean> {
-    return this.#withJobs((jobs) => jobs.close(this.name, 'discard', job));
+    return this.#ifUsed(({ jobs }) => jobs.close(this.name, 'discard', job), false);
   }
 
   /** Discards the jobs that are dead now, and resolves with their number. */
   discardAll(): Promise<number> {
-    return this.#withJobs((jobs) => jobs.closeAll(this.name, 'discard'));
+    return this.#ifUsed(({ jobs }) => jobs.closeAll(this.name, 'discard'), 0);
   }
 
-  #withJobs<Result>(work: (jobs: JobCalls) => Promise<Result>): Promise<Result> {
+  /** Does not create the queue: its name may be misspelled, or this process may not have the option `partitions`. */
+  #ifUsed<Result>(work: (admin: Admin) => Promise<Result>, otherwise: Result): Promise<Result> {
+    const { provisioner } = this.#clients;
     return this.#clients.call(async () => {
+      if (!this.#isInUse && (await isUnusedQueue(provisioner, this.name))) return otherwise;
       await this.#setUpToAdd();
-      return work(this.#clients.provisioner.admin.jobs);
+      return work(provisioner.admin);
     });
   }
 

@@ -48,7 +48,7 @@ export function configOf<S extends ConfigSpecs>(table: ConfigTable<S>, options: 
 /** Returns the address if it is `host:port`, otherwise throws INVALID_CONFIG. IPv6 addresses need brackets. */
 function checkedAddress(address: string): string {
   if (/^(\[[0-9a-fA-F:.]+\]|[^\s:/]+):\d{1,5}$/.test(address)) return address;
-  throw new TidemarkError('INVALID_CONFIG', `brokers: "${address}" is not host:port, e.g. localhost:9092`);
+  throw new TidemarkError('INVALID_CONFIG', `brokers: "${address}" is not host:port, e.g. localhost:9290`);
 }
 
 export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock ?? nodeClock;

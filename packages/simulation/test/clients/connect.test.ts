@@ -150,7 +150,7 @@ describe('a queue', () => {
       const queue = tidemark.queue<string>('jobs');
       const done: string[] = [];
       queue.process(({ data }) => done.push(data));
-      await queue.cron('often', '*/2 * * * * ?', 'tick');
+      await queue.cron('often', '*/2 * * * * *', 'tick');
       await scene.until(() => done.length === 2);
       expect([await queue.removeCron('often'), await queue.removeCron('often')]).to.deep.equal([true, false]);
       await scene.pause(3_000);
@@ -211,6 +211,41 @@ describe('a queue', () => {
       await scene.until(() => errors.length > 0);
       scene.network.heal();
       await scene.until(() => isDone);
+    }),
+  );
+
+  it(
+    'is not created by calls that only look for jobs',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      expect(await queue.counts()).to.include({ waiting: 0, dead: 0 });
+      const results = [
+        queue.list('dead'),
+        queue.find('a'),
+        queue.cancel('a'),
+        queue.resendAll(),
+        queue.removeCron('a'),
+      ];
+      expect(await Promise.all(results)).to.deep.equal([[], undefined, 'not-found', 0, false]);
+      expect(await failureOf(queue.list('failed' as never))).to.contain('use one of');
+      await connected(scene.main).queue('jobs', { partitions: 3 }).add(1, { id: 'a' });
+      expect(await queue.find('a')).to.include({ data: 1 });
+      expect((await scene.admin.describeTopic('jobs')).partitions).to.have.length(3);
+      const job = await new Promise((resolve) => queue.process(resolve));
+      expect(Object.keys(job as object)).to.include('id');
+    }),
+  );
+
+  it(
+    "names the next step for calls in BullMQ's style",
+    story(async (_scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      const add = queue.add.bind(queue) as (...args: unknown[]) => Promise<unknown>;
+      expect(await failureOf(add('send', { id: 'user-1' }, { delay: 5 }))).to.contain('jobs have no names');
+      expect(await failureOf(add('send', { to: 'ann' }))).to.contain('jobs have no names');
+      expect(await failureOf(queue.cron('a', { pattern: '* * * * *' } as never, 1))).to.contain('call cron(');
+      expect(() => queue.process('send' as never, (() => 1) as never)).to.throw('call process(handler');
+      expect(() => connect({ host: 'localhost' } as never)).to.throw("connect('localhost:9290')");
     }),
   );
 

@@ -41,9 +41,9 @@ async function settingsOf(scene: ClientScene, type: 'group' | 'topic', name: str
   return Object.fromEntries(described!.entries.map((entry) => [entry.name, entry.value]));
 }
 
-async function deny(scene: ClientScene, operation: string): Promise<void> {
+async function deny(scene: ClientScene, operation: string, resourceType = 'topic'): Promise<void> {
   const acl = {
-    resourceType: 'topic',
+    resourceType,
     resourceName: 'jobs',
     patternType: 'literal',
     principal: 'User:ANONYMOUS',
@@ -97,6 +97,13 @@ describe('a paused queue', () => {
       await redeployed.resume();
       await scene.pause(100);
       expect([started.length, await queue.isPaused()]).to.deep.equal([4, false]);
+    }));
+
+  it('names the command for an operator if the user may not alter the group', () =>
+    ClientScene.run(async (scene) => {
+      await deny(scene, 'alter-configs', 'group');
+      const failure = await failureOf(queueIn(scene, 'deployment').pause());
+      expect(failure).to.contain('tidemark group alter jobs --set share.paused=true');
     }));
 
   it('is not confirmed while a broker can still hand out jobs', () =>
