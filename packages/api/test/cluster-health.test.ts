@@ -31,6 +31,14 @@ describe('cluster health', () => {
     expect(reasons({ brokers: [{ id: 1 }], topics }, quorum)).to.deep.equal([]);
   });
 
+  it('warns of voters on one host', () => {
+    const brokers = [1, 2, 3, 4].map((id) => ({ id, hostId: id < 3 ? `h${id}` : 'a' }));
+    expect(reasons({ brokers })).to.deep.equal([]);
+    expect(whats(reasons({ brokers: brokers.with(1, { id: 2, hostId: 'a' }) }))).to.deep.equal([
+      'warning voters-share-host',
+    ]);
+  });
+
   it('lists a hanging disk first, as critical until other nodes have taken over', () => {
     const withHang = (story: ImageStory) =>
       healthReasons({

@@ -230,6 +230,17 @@ describe('quorum voter changes', () => {
     expect(node.changes).to.have.length(1);
   });
 
+  it('reject a second voter on a host', async () => {
+    const node = leader();
+    const add = async (hostId: string) => {
+      node.image = imageOf({ brokers: [{ id: 1, hostId: 'a' }, { id: 2 }, { id: 3 }, { id: 4, hostId }] });
+      return (await call(quorumService.AddVoter, requests.addVoter, node, request)).error;
+    };
+    expect((await add('a'))?.message).to.contain('host a, which already has voter 1');
+    expect(node.changes).to.deep.equal([]);
+    expect(await add('b')).to.equal(null);
+  });
+
   it('return the current leader on NOT_CONTROLLER', async () => {
     const node = follower();
     node.outcome = failure('NOT_CONTROLLER');

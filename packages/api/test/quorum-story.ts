@@ -75,6 +75,7 @@ export interface ImageStory {
     readonly id: number;
     readonly fenced?: boolean;
     readonly leaving?: boolean;
+    readonly hostId?: string;
   }[];
   readonly topics?: Readonly<Record<string, readonly StoryPartition[]>>;
   readonly configs?: Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -86,7 +87,7 @@ const brokerIds = (ids: readonly number[]) => ids as readonly BrokerId[];
 
 function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageStory): Generator<MetadataRecord> {
   yield { type: 'featureLevel', feature: 'metadata.version', level: 1 };
-  for (const { id, fenced = false, leaving = false } of brokers) {
+  for (const { id, fenced = false, leaving = false, hostId } of brokers) {
     const brokerId = id as BrokerId;
     const brokerEpoch = (100 + id) as BrokerEpoch;
     yield {
@@ -100,6 +101,7 @@ function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageStory): Ge
         { name: 'PEER', host: `host-${id}`, port: 9291 },
       ],
       rack: `r${id}`,
+      hostId,
       fenced,
       directoryId: directory(id),
     };

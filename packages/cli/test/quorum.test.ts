@@ -98,6 +98,7 @@ describe('cluster info and cluster health', () => {
     id,
     roles: ['broker', 'controller'] as const,
     rack: 'eu-west-1a',
+    hostId: '',
     brokerEpoch: 100 + id,
     fenced: false,
     inControlledShutdown: false,

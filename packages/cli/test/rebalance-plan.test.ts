@@ -1,7 +1,9 @@
 // Tests rebalance plans: they must not contain unnecessary moves or lose replicas.
+import { hostLookup } from '@tidemark/core';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { balanceLeaderPlan } from '../src/moves/leader-plan.ts';
+import { proposeReassignment } from '../src/moves/reassignment-plan.ts';
 import {
   balanceReplicaPlan,
   evacuationPlan,
@@ -18,6 +20,31 @@ const partition = (at: number, replicas: readonly number[], weight = 1): Weighed
 const brokers = [1, 2, 3, 4].map((id) => ({ id, rack: '' }));
 const after = (before: readonly WeighedPartition[], plan: readonly { readonly partition: number }[]) =>
   before.map((each) => ({ ...each, ...plan.find(({ partition: at }) => at === each.partition) }));
+
+describe('plans for hosts with several brokers', () => {
+  const nodes = [1, 2, 3, 11, 12, 13].map((id) => ({ id, rack: '', hostId: `h${id % 10}` }));
+  const hostOf = hostLookup(nodes);
+  const only = (...ids: readonly number[]) => nodes.filter(({ id }) => ids.includes(id));
+  const before = [0, 1, 2, 3].map((at) => partition(at, [1, 2, 3]));
+
+  it('keep one replica on each host', () => {
+    for (const plan of [
+      // Broker 2 is fenced, but its host still has a replica.
+      balanceReplicaPlan(before, only(1, 3, 11, 12), 100, hostOf),
+      evacuationPlan(before, 3, only(1, 11, 12, 13), hostOf),
+      replacementPlan(before, 3, 11, only(1, 2, 11, 13), hostOf),
+      proposeReassignment(before, [1, 11, 12, 13], hostOf),
+    ]) {
+      expect(plan).to.not.deep.equal([]);
+      for (const { replicas } of plan) expect(replicas.map(hostOf)).to.have.members(['h1', 'h2', 'h3']);
+    }
+  });
+
+  it('fail if too few hosts are left', () => {
+    expect(() => evacuationPlan(before, 3, only(1, 2, 11, 12), hostOf)).to.throw('no other broker');
+    expect(() => proposeReassignment(before, [1, 2, 11], hostOf)).to.throw('only brokers of 2 hosts');
+  });
+});
 
 describe('rebalance plan', () => {
   it('balances leaders by reordering as few replica lists as possible', () => {

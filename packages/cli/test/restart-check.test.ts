@@ -1,6 +1,6 @@
 // Tests which node can be stopped next in a rolling restart.
 import { PassThrough } from 'node:stream';
-import { TidemarkError } from '@tidemark/core';
+import { hostLookup, TidemarkError } from '@tidemark/core';
 import { expect } from 'chai';
 import { waitForRestart, type CheckNodes } from '../src/commands/cluster/restart-check.ts';
 import { restartRows } from '../src/commands/cluster/restart-rules.ts';
@@ -35,6 +35,20 @@ describe('restart check', () => {
   it('requires a remaining majority of controllers', () => {
     const voters = [voter(1), voter(2), voter(3, 60_000)];
     expect(ready(restartRows([1, 2, 3], [], { leaderId: 1, voters }))).to.deep.equal([3]);
+  });
+
+  it('checks the nodes of a host together', () => {
+    const nodes = [1, 2, 3, 11, 12, 13].map((id) => ({ id, hostId: `h${id % 10}` }));
+    const ids = nodes.map(({ id }) => id);
+    const lagging = { ...partition([11, 12]), replicaIds: [11, 12, 13] };
+    const rows = restartRows(ids, [lagging], quorum, false, hostLookup(nodes));
+    expect(rows.map(({ hostNodeIds }) => hostNodeIds!.join())).to.deep.equal(['2,12', '3,13', '1,11']);
+    expect(ready(rows)).to.deep.equal([3]);
+    const twoVotes = { leaderId: 1, voters: [1, 11, 2].map((id) => voter(id)) };
+    expect(restartRows(ids, [], twoVotes, false, hostLookup(nodes)).at(-1)).to.deep.include({
+      isPermanent: true,
+      reasons: ['the host has 2 of the 3 controllers'],
+    });
   });
 
   it('allows a single node without partitions', () => {

@@ -36,6 +36,8 @@ export interface BrokerImage {
   readonly endpoints: readonly Endpoint[];
   /** Empty if no rack is configured. */
   readonly rack: string;
+  /** `host.id`, if the broker has one. */
+  readonly hostId?: string | undefined;
   /** A fenced broker can neither lead partitions nor join the ISR. */
   readonly fenced: boolean;
   /** Id of the broker's log directory. */

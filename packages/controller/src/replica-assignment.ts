@@ -1,6 +1,6 @@
 // Creates the records of new partitions, with replicas placed by the controller or given by the request, and validates the latter.
 
-import { failure, listOf, struct, type TypeOf } from '@tidemark/core';
+import { failure, hostCount, listOf, struct, type TypeOf } from '@tidemark/core';
 import type { BrokerId, Failure, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
 import { signed } from './fields.ts';
 import type { CommandContext } from './commands/command.ts';
@@ -22,12 +22,19 @@ export function automaticPlacement(
   // As in Kafka, a broker that is shutting down gets no new replicas, but a fenced one may return.
   const registered = image.brokers().filter(({ inControlledShutdown }) => !inControlledShutdown);
   const undrained = registered.filter(({ id }) => !image.isDrained(id));
-  const isEnough = undrained.length >= replicationFactor && undrained.some(({ fenced }) => !fenced);
+  const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
   const brokers = isEnough ? undrained : registered;
   if (replicationFactor > brokers.length) {
     return failure(
       'INVALID_REPLICATION_FACTOR',
       `The replication factor is ${replicationFactor}, but only ${brokers.length} broker${brokers.length === 1 ? ' is' : 's are'} registered and not shutting down.`,
+    );
+  }
+  const hosts = hostCount(brokers);
+  if (replicationFactor > hosts) {
+    return failure(
+      'INVALID_REPLICATION_FACTOR',
+      `The replication factor is ${replicationFactor}, but the ${brokers.length} brokers are on only ${hosts} host${hosts === 1 ? '' : 's'} (host.id). Each replica needs a host of its own.`,
     );
   }
   if (brokers.every(({ fenced }) => fenced)) {
@@ -41,7 +48,7 @@ export function automaticPlacement(
 
 /**
  * Validates manual assignments for the partitions from `first` on, and sorts them. Partition numbers must be consecutive. Each partition
- * needs `replicationFactor` replicas (or as many as the first partition) on different registered brokers, one of which can lead.
+ * needs `replicationFactor` replicas (or as many as the first partition) on registered brokers of different hosts, one of which can lead.
  */
 export function manualPlacement(
   image: MetadataImage,
@@ -72,6 +79,8 @@ export function manualPlacement(
     if (unknown !== undefined) {
       return refuse(`Partition ${partition} is assigned to broker ${unknown}, which is not registered.`);
     }
+    const shared = sharedHost(image, replicas);
+    if (shared !== undefined) return refuse(`Partition ${partition}: ${shared}`);
     if (!replicas.some((id) => image.isActive(id as BrokerId))) {
       return refuse(
         `All brokers of partition ${partition} are fenced or shutting down, so it would have no leader.`,
@@ -79,6 +88,21 @@ export function manualPlacement(
     }
   }
   return { ok: true, replicas: sorted.map(({ replicas }) => replicas as readonly BrokerId[]) };
+}
+
+/** Returns an error message if two of the brokers are on one host. */
+export function sharedHost(image: MetadataImage, replicas: readonly number[]): string | undefined {
+  const seen = new Map<string, number>();
+  for (const id of replicas) {
+    const hostId = image.broker(id)?.hostId;
+    if (hostId === undefined) continue;
+    const other = seen.get(hostId);
+    if (other !== undefined) {
+      return `Brokers ${other} and ${id} are both on host ${hostId} (host.id). Each replica needs a host of its own.`;
+    }
+    seen.set(hostId, id);
+  }
+  return undefined;
 }
 
 /** The first active replica becomes the leader, and all active replicas are in sync. */

@@ -1,11 +1,11 @@
-// Places the replicas of new partitions. Each partition is spread over as many racks as possible. Leaders and then replicas are balanced
-// over the brokers within a request. Ties are broken at random, so that topics with a single partition do not all start on the first
-// broker, and the second replicas of a leader's partitions are spread over the others.
+// Places the replicas of new partitions. Each partition has at most one replica on a host, and is spread over as many racks as possible.
+// Leaders and then replicas are balanced over the brokers within a request. Ties are broken at random, so that topics with a single
+// partition do not all start on the first broker, and the second replicas of a leader's partitions are spread over the others.
 //
 // The goals match Kafka's StripedReplicaPlacer: racks first, then unfenced before fenced brokers within a rack, and always an unfenced
 // broker for the first replica (the preferred leader).
 
-import { invariant, type BrokerId, type Prng } from '@tidemark/core';
+import { hostCount, hostOf, invariant, type BrokerId, type HostKey, type Prng } from '@tidemark/core';
 import type { BrokerImage } from './metadata-image.ts';
 
 interface Candidate {
@@ -16,7 +16,7 @@ interface Candidate {
 
 /**
  * Returns replicas for `partitionCount` partitions, preferred leader first. The caller must ensure that there are at least
- * `replicationFactor` brokers and that one of them is unfenced.
+ * `replicationFactor` hosts and that one of the brokers is unfenced.
  */
 export function placeReplicas(
   brokers: readonly BrokerImage[],
@@ -24,7 +24,7 @@ export function placeReplicas(
   replicationFactor: number,
   prng: Prng,
 ): readonly (readonly BrokerId[])[] {
-  invariant(brokers.length >= replicationFactor, 'more replicas than brokers');
+  invariant(hostCount(brokers) >= replicationFactor, 'more replicas than hosts');
   const candidates = brokers.map((broker): Candidate => ({ broker, leaders: 0, replicas: 0 }));
   return Array.from({ length: partitionCount }, () => placeOne(candidates, replicationFactor, prng));
 }
@@ -34,22 +34,22 @@ function placeOne(
   replicationFactor: number,
   prng: Prng,
 ): readonly BrokerId[] {
-  const chosen = new Set<Candidate>();
+  const chosen = new Map<HostKey, BrokerId>();
   const inRack = new Map<string, number>();
   for (let slot = 0; slot < replicationFactor; slot++) {
     const rank = ({ broker, leaders, replicas }: Candidate): readonly number[] =>
       slot === 0 ? [leaders, replicas] : [inRack.get(broker.rack) ?? 0, broker.fenced ? 1 : 0, replicas];
     const open = candidates.filter(
-      (candidate) => !chosen.has(candidate) && (slot > 0 || !candidate.broker.fenced),
+      ({ broker }) => !chosen.has(hostOf(broker)) && (slot > 0 || !broker.fenced),
     );
     const next = lowest(open, rank, prng);
     invariant(next !== undefined, 'all brokers are fenced');
-    chosen.add(next);
+    chosen.set(hostOf(next.broker), next.broker.id);
     inRack.set(next.broker.rack, (inRack.get(next.broker.rack) ?? 0) + 1);
     next.replicas++;
     if (slot === 0) next.leaders++;
   }
-  return [...chosen].map(({ broker }) => broker.id);
+  return [...chosen.values()];
 }
 
 /** Returns the member with the lowest rank. Ties are broken with equal probability. */

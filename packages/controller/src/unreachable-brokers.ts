@@ -3,9 +3,9 @@
 //
 // A broker is unreachable if most of its witnesses, and at least two, have had no answer from it for `broker.unreachable.timeout.ms`. The
 // controller's own node is one of the witnesses. A witness only counts while it answers the controller. A node that is cut off itself
-// therefore cannot accuse others, and in a cluster of two brokers only the session decides.
+// therefore cannot accuse others, and in a cluster of two brokers only the session decides. Each host has one vote.
 
-import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import { hostOf, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import { isWitness } from './broker-witnesses.ts';
 import type { MetadataImage } from './metadata-image.ts';
 
@@ -75,11 +75,14 @@ export class UnreachableBrokers {
       this.#isSilent(own.silentMs(id)) || [...this.#reports.values()].some(({ epochs }) => epochs.has(id));
     const accused = active.filter(({ id }) => id !== self && isAccused(id));
     if (accused.length === 0) return [];
-    const ids = active.map(({ id }) => id);
+    const ownHost = self === undefined ? undefined : hostOf(image.broker(self) ?? { id: self });
     const isHeard = (id: BrokerId): boolean => (own.silentMs(id) ?? Infinity) < this.#timeoutMs * FRESH_PART;
-    const unreachable = accused.filter(({ id, epoch }) => {
-      const witnesses = ids.filter((each) => each !== self && isWitness(each, id, ids) && isHeard(each));
-      const votes = witnesses.map((witness) => this.#reports.get(witness)?.epochs.get(id) === epoch);
+    const unreachable = accused.filter((broker) => {
+      const { id, epoch } = broker;
+      const witnesses = active.filter(
+        (each) => hostOf(each) !== ownHost && isWitness(each, broker, active) && isHeard(each.id),
+      );
+      const votes = witnesses.map((witness) => this.#reports.get(witness.id)?.epochs.get(id) === epoch);
       const ownMs = own.silentMs(id);
       if (ownMs !== undefined) votes.push(this.#isSilent(ownMs));
       const accusers = votes.filter((isAgainst) => isAgainst).length;

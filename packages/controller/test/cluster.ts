@@ -56,6 +56,8 @@ export class TestCluster {
   /** Flush policy that brokers report when they register, and their disks. By default, a broker's disk has the broker's number. */
   flushPolicy: 'ack' | 'os' = 'os';
   readonly disks = new Map<number, number>();
+  /** The `host.id` with which a broker registers. */
+  readonly hostIds = new Map<number, string>();
   readonly sessions = new BrokerSessions(SESSION_MS, 500);
   /** Records of the last command. */
   records: readonly MetadataRecord[] = [];
@@ -135,6 +137,7 @@ export class TestCluster {
       directoryId: uuid(this.disks.get(id) ?? id),
       previousBrokerEpoch: previousBrokerEpoch as BrokerEpoch | -1,
       flushPolicy: this.flushPolicy,
+      hostId: this.hostIds.get(id),
     });
   }
 

@@ -109,7 +109,13 @@ describe('an unresponsive broker', () => {
 describe('the witnesses of a broker', () => {
   const brokers = Array.from({ length: 40 }, (_, at) => id(at + 1));
   const witnessesOf = (broker: BrokerId, among: readonly BrokerId[]): readonly BrokerId[] =>
-    among.filter((other) => isWitness(other, broker, among));
+    among.filter((other) =>
+      isWitness(
+        { id: other },
+        { id: broker },
+        among.map((each) => ({ id: each })),
+      ),
+    );
 
   it('are all other brokers in a small cluster and a fixed number in a large one', () => {
     expect(witnessesOf(id(1), brokers.slice(0, 4))).to.deep.equal([2, 3, 4]);

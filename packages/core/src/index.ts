@@ -51,6 +51,7 @@ export * from './coordinator/write-errors.ts';
 export * from './errors.ts';
 export * from './expiration-header.ts';
 export * from './field-codec.ts';
+export * from './hosts.ts';
 export * from './owner.ts';
 export * from './ids.ts';
 export * from './internal-topics.ts';

@@ -40,6 +40,8 @@ export interface BrokerIdentity {
   readonly endpoints: readonly Endpoint[];
   /** Empty if not configured. */
   readonly rack: string;
+  /** `host.id`, if it is set. */
+  readonly hostId?: string | undefined;
   /** UUID of the broker's log directory. */
   readonly directoryId: string;
   /** From the clean shutdown marker; -1 without one. */
@@ -156,6 +158,10 @@ export class BrokerRegistration {
     this.#duplicateSince = undefined;
     // A cluster without an id is still being formed and will get one.
     if (cause.error === 'INCONSISTENT_CLUSTER_ID') return metadata.image.clusterId !== '';
+    // It has no metadata.version either, so the controller may have rejected `hostId` too early.
+    if (cause.error === 'UNSUPPORTED_VERSION' && this.#command.hostId !== undefined) {
+      return metadata.image.clusterId !== '' && !metadata.image.allows('hostIds');
+    }
     return !errorTable[cause.error].retriable;
   }
 

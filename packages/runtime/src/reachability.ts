@@ -1,7 +1,13 @@
 // Nodes probe each other, brokers report unresponsive peers to the active controller, and the active controller fences brokers that most
 // witnesses cannot reach, long before their session expires. `UnreachableBrokers` implements the rule.
 
-import { isWitness, UnreachableBrokers, type MetadataImage, type SilentBroker } from '@tidemark/controller';
+import {
+  isWitness,
+  UnreachableBrokers,
+  type BrokerImage,
+  type MetadataImage,
+  type SilentBroker,
+} from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock, NodeId } from '@tidemark/core';
 import type { PeerChannel } from './peer-router.ts';
 import { decodeRoundTrip, encodeRoundTrip } from './round-trip-codec.ts';
@@ -173,9 +179,15 @@ export class Reachability {
     if (before?.image === image && before.isActive === isActive && before.leader === leader) return;
     this.#watched = { image, isActive, leader };
     const registered = image.brokers();
-    const ids = registered.filter(({ fenced }) => !fenced).map(({ id }) => id);
+    const unfenced = registered.filter(({ fenced }) => !fenced);
+    const self =
+      broker === undefined ? undefined : (image.broker(broker) ?? { id: broker, hostId: undefined });
+    // One of many brokers on a host may be no witness at all. It watches its own witnesses, to notice when it is cut off.
+    const isPeer = (other: BrokerImage): boolean =>
+      self !== undefined &&
+      (isWitness(self, other, unfenced) || (self.hostId !== undefined && isWitness(other, self, unfenced)));
     const watched = registered
-      .filter(({ id, fenced }) => isActive || (!fenced && broker !== undefined && isWitness(broker, id, ids)))
+      .filter((other) => isActive || (!other.fenced && isPeer(other)))
       .map(({ id }) => nodeOf(id));
     const isVoter = voters().some(({ nodeId }) => nodeId === channel.self);
     const quorum = isVoter ? voters().map(({ nodeId }) => nodeId) : [];

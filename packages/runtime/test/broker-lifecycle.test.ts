@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MetadataImage } from '@tidemark/controller';
+import { applyRecords, MetadataImage } from '@tidemark/controller';
 import { failure, TidemarkError, topicIdFromBytes, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import { BrokerLifecycle } from '@tidemark/runtime';
 import { SimClock, SimPrng } from '@tidemark/simulation';
@@ -20,7 +20,7 @@ function world() {
   const wishes = { fence: false };
   /** Whether other nodes answer this one. */
   const others = { cutOffUntilMs: -Infinity, returned: (): void => undefined };
-  const broker = (seed = 1): BrokerLifecycle =>
+  const broker = (seed = 1, hostId?: string): BrokerLifecycle =>
     new BrokerLifecycle({
       metadata: controller,
       clock,
@@ -30,6 +30,7 @@ function world() {
         brokerId: SELF,
         endpoints: [{ name: 'PEER', host: 'here', port: 9291 }],
         rack: 'r1',
+        hostId,
         directoryId: DIRECTORY_ID,
         previousBrokerEpoch: 17 as BrokerEpoch,
         flushPolicy: 'ack',
@@ -182,6 +183,24 @@ describe('broker registration', () => {
       expect([controller.submitted.length, told, clock.pending]).to.deep.equal([1, [], 0]);
     });
   }
+
+  it('with a host.id waits for the level of a new cluster, and fails if it is too low', async () => {
+    const register = (level: number): Promise<unknown> => {
+      const { clock, controller, broker } = world();
+      const formed = applyRecords(
+        controller.image,
+        [{ type: 'featureLevel', feature: 'metadata.version', level }],
+        1,
+      );
+      controller.show(MetadataImage.empty());
+      clock.after(300, () => controller.show(formed));
+      controller.register = (command) =>
+        controller.image.allows('hostIds') ? controller.accept(command) : failure('UNSUPPORTED_VERSION');
+      return clock.settle(broker(1, 'a').register());
+    };
+    expect(await register(2)).to.equal(1);
+    expect(await rejection(register(1))).to.equal('UNSUPPORTED_VERSION');
+  });
 
   it('succeeds if the cluster id is registered later', async () => {
     const { clock, controller, broker } = world();

@@ -1,6 +1,7 @@
 // Parses, creates and throttles reassignments in Kafka's file format. Pure functions. Throttles follow Kafka's ReassignPartitionsCommand:
 // existing replicas are throttled as leaders, because any of them can become leader and send data. New replicas are throttled as followers.
 // Existing followers that are catching up are not throttled.
+import { hostLookup, type HostLookup } from '@tidemark/core';
 import { CommandFailure, exitCodes, usageFailure } from '../exit.ts';
 import { nameOf } from '../partition-selection.ts';
 
@@ -95,31 +96,34 @@ export function reassignmentFile(partitions: readonly PlannedPartition[]) {
 
 /**
  * Assigns all replicas to the given brokers with as few moves as possible. Replicas on these brokers stay. The others go to the broker with
- * the fewest replicas. Throws if there are fewer brokers than replicas of a partition.
+ * the fewest replicas. Throws if there are fewer brokers or hosts than replicas of a partition.
  */
 export function proposeReassignment(
   partitions: readonly PlannedPartition[],
   brokerIds: readonly number[],
+  hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
+  const hosts = new Set(brokerIds.map(hostOf)).size;
   const load = new Map(brokerIds.map((id) => [id, 0]));
   const add = (id: number): void => void load.set(id, (load.get(id) ?? 0) + 1);
   for (const { replicas } of partitions) for (const id of replicas) if (load.has(id)) add(id);
   return partitions.map(({ topic, partition, replicas }) => {
-    if (brokerIds.length < replicas.length) {
+    if (hosts < replicas.length) {
+      const named = hosts < brokerIds.length ? `brokers of ${hosts} hosts` : `${hosts} brokers`;
       throw new CommandFailure(
-        `${nameOf({ topic, partition })} has ${replicas.length} replicas, and only ${brokerIds.length} brokers are named`,
+        `${nameOf({ topic, partition })} has ${replicas.length} replicas, and only ${named} are named`,
         { exitCode: exitCodes.usage, hint: 'name more brokers; list them with `tidemark broker list`' },
       );
     }
-    const taken = new Set(replicas.filter((id) => load.has(id)));
+    const taken = new Set(replicas.filter((id) => load.has(id)).map(hostOf));
     const target = replicas.map((id) => {
       if (load.has(id)) return id;
       let best: number | undefined;
       for (const [candidate, count] of load) {
-        if (taken.has(candidate)) continue;
+        if (taken.has(hostOf(candidate))) continue;
         if (best === undefined || count < load.get(best)!) best = candidate;
       }
-      taken.add(best!);
+      taken.add(hostOf(best!));
       add(best!);
       return best!;
     });

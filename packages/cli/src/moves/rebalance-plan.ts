@@ -1,4 +1,6 @@
-// Plans that move replicas between brokers. Pure and deterministic, so that the displayed plan is the one that is applied.
+// Plans that move replicas between brokers. Pure and deterministic, so that the displayed plan is the one that is applied. No plan puts
+// two replicas of a partition on one host.
+import { hostLookup, type HostLookup } from '@tidemark/core';
 import { CommandFailure } from '../exit.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
@@ -25,6 +27,7 @@ export function balanceReplicaPlan(
   partitions: readonly WeighedPartition[],
   brokers: readonly BrokerPlace[],
   maxMoves: number,
+  hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
   const loads = new Map(brokers.map(({ id }) => [id, 0]));
@@ -48,7 +51,7 @@ export function balanceReplicaPlan(
             each.weight < difference &&
             each.weight >= difference * MIN_GAIN &&
             replicas.includes(from) &&
-            !replicas.includes(to) &&
+            canMove(replicas, from, to, hostOf) &&
             rackCount(swap(replicas, from, to), racks) >= rackCount(replicas, racks)
           );
         });
@@ -77,12 +80,13 @@ export function balanceReplicaPlan(
 /**
  * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the least weight that has no
  * replica of the partition, and prefers those that preserve the number of racks. Throws if a partition already has a replica on every
- * broker in the list.
+ * host in the list.
  */
 export function evacuationPlan(
   partitions: readonly WeighedPartition[],
   from: number,
   brokers: readonly BrokerPlace[],
+  hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
   const loads = new Map(brokers.map(({ id }) => [id, 0]));
@@ -100,7 +104,7 @@ export function evacuationPlan(
       ];
       const [next] = brokers
         .map(({ id }) => id)
-        .filter((id) => !replicas.includes(id))
+        .filter((id) => canMove(replicas, from, id, hostOf))
         .sort((a, b) => rank(a)[0] - rank(b)[0] || rank(a)[1] - rank(b)[1] || a - b);
       if (next === undefined) {
         throw new CommandFailure(
@@ -114,7 +118,7 @@ export function evacuationPlan(
 }
 
 /**
- * Moves all replicas from broker `from` to broker `to`. If `to` already has a replica of a partition, chooses another broker like
+ * Moves all replicas from broker `from` to broker `to`. If the host of `to` has another replica of a partition, chooses another broker like
  * `evacuationPlan`.
  */
 export function replacementPlan(
@@ -122,19 +126,25 @@ export function replacementPlan(
   from: number,
   to: number,
   brokers: readonly BrokerPlace[],
+  hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
   const replaced = partitions.map((partition) => {
     const { replicas } = partition;
-    return replicas.includes(to) ? partition : { ...partition, replicas: swap(replicas, from, to) };
+    return canMove(replicas, from, to, hostOf)
+      ? { ...partition, replicas: swap(replicas, from, to) }
+      : partition;
   });
   const moved = replaced.filter(
     (partition, at) => partition !== partitions[at] && partitions[at]!.replicas.includes(from),
   );
   return [
     ...moved.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
-    ...evacuationPlan(replaced, from, brokers),
+    ...evacuationPlan(replaced, from, brokers, hostOf),
   ];
 }
+
+const canMove = (replicas: readonly number[], from: number, to: number, hostOf: HostLookup): boolean =>
+  to !== from && replicas.every((id) => id === from || hostOf(id) !== hostOf(to));
 
 const swap = (replicas: readonly number[], from: number, to: number): readonly number[] =>
   replicas.map((id) => (id === from ? to : id));

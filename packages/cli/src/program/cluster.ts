@@ -121,6 +121,7 @@ function declareCanRestart(host: Host, cluster: Command): void {
         `
 A node can be restarted if every partition keeps min.insync.replicas without it, and the controllers keep their majority.
 If that is impossible even in a healthy cluster, as with a single replica, the command fails without waiting.
+Nodes with the same host.id are checked together: any of them stands for the whole host.
 
 Example, for each node in turn:
   tidemark cluster can-restart 2 --wait && systemctl restart tidemark`,

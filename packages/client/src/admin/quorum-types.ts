@@ -22,6 +22,8 @@ export interface NodeInfo {
   readonly roles: readonly NodeRole[];
   /** Empty if no rack is configured. */
   readonly rack: string;
+  /** The setting `host.id`: brokers with the same value fail together. Empty if the node has none. */
+  readonly hostId: string;
   /** -1 if the node is not a broker. */
   readonly brokerEpoch: number;
   readonly fenced: boolean;

@@ -6,6 +6,7 @@ import {
   defaultReplicationFactor,
   describeProblems,
   failure,
+  hostCount,
   flag,
   isTopicName,
   listOf,
@@ -188,7 +189,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
     automaticPlacement(
       context,
       count,
-      replicationFactor || defaultReplicationFactor(config, image.brokers().length),
+      replicationFactor || defaultReplicationFactor(config, hostCount(image.brokers())),
     )
   );
 }

@@ -17,6 +17,7 @@ import type { PartitionImage } from '../partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, type WantedChange } from '../partition-change.ts';
 import { originalReplicas } from '../reassignment.ts';
+import { sharedHost } from '../replica-assignment.ts';
 import { isReassigning } from '../replica-index.ts';
 import { TopicRules } from '../topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
@@ -117,6 +118,8 @@ function refuseTarget(
     return refuse(`[${target.join()}] contains a broker more than once.`);
   const unknown = target.find((id) => image.broker(id) === undefined);
   if (unknown !== undefined) return refuse(`Broker ${unknown} is not registered.`);
+  const shared = sharedHost(image, target);
+  if (shared !== undefined) return refuse(shared);
   if (allowFactorChange || target.length === original.length) return undefined;
   return failure(
     'INVALID_REPLICATION_FACTOR',

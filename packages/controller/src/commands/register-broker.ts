@@ -16,9 +16,11 @@ import {
   type FieldsOf,
 } from '@tidemark/core';
 import { endpoint, int32, int64, wordOf } from '../fields.ts';
+import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage, MetadataImage } from '../metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { settleBroker, type Lost } from '../partition-settling.ts';
+import { originalReplicas, targetReplicas } from '../reassignment.ts';
 import { brokerFlushPolicy } from '../topic-rules.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
@@ -40,23 +42,31 @@ const fields = {
   /** `flush.policy` from the broker's config file. Applies if no dynamic value is set. */
   flushPolicy: wordOf('ack', 'os'),
 };
-type Registration = FieldsOf<typeof fields>;
+const optional = {
+  /** `host.id`, if it is set. */
+  hostId: text,
+};
+type Registration = FieldsOf<typeof fields> & OptionalFields<typeof optional>;
 export type RegisterBrokerCommand = Registration & { readonly type: 'registerBroker' };
 
 /**
  * Registers a broker after its start. It stays fenced until a heartbeat shows that it has applied its own registration. Fails with
- * DUPLICATE_BROKER_REGISTRATION while another incarnation is alive.
+ * DUPLICATE_BROKER_REGISTRATION while another incarnation is alive, and with INVALID_REQUEST if a new `host.id` would put two replicas of
+ * a partition on one host.
  */
 export const registerBroker = command({
   type: 'registerBroker',
   code: 2,
   fields,
+  optional,
+  fieldFormats: { hostId: 'hostIds' },
   response: { brokerEpoch: int64<BrokerEpoch>() },
   handle: (registration, context) => {
-    const { brokerId, incarnationId, directoryId, endpoints, rack, previousBrokerEpoch } = registration;
+    const { brokerId, incarnationId, directoryId, endpoints, rack, hostId, previousBrokerEpoch } =
+      registration;
     const { image, nextOffset, config } = context;
     const before = image.broker(brokerId);
-    const refusal = refuseRegistration(registration, before, context);
+    const refusal = refuseRegistration(registration, before, context) ?? checkHost(registration, image);
     if (refusal !== undefined) return refusal;
     if (before?.incarnationId === incarnationId) return handled({ brokerEpoch: before.epoch });
     const brokerEpoch = nextOffset as number as BrokerEpoch;
@@ -69,6 +79,7 @@ export const registerBroker = command({
       rack,
       fenced: true,
       directoryId,
+      ...(hostId === undefined ? {} : { hostId }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = settleBroker(image, config, {
@@ -78,6 +89,24 @@ export const registerBroker = command({
     return handled({ brokerEpoch }, [record, ...changes]);
   },
 });
+
+function checkHost({ brokerId, hostId }: Registration, image: MetadataImage): Failure | undefined {
+  if (hostId === undefined || hostId === image.broker(brokerId)?.hostId) return undefined;
+  for (const { name, partitions } of image.topics()) {
+    for (const partition of partitions) {
+      // A reassignment may move a replica within a host, and may still be canceled.
+      const other = [originalReplicas(partition), targetReplicas(partition)]
+        .flatMap((replicas) => (replicas.includes(brokerId) ? replicas : []))
+        .find((id) => image.broker(id)?.hostId === hostId);
+      if (other === undefined) continue;
+      return failure(
+        'INVALID_REQUEST',
+        `Broker ${brokerId} cannot have host.id ${hostId}, because broker ${other} has it and both have a replica of ${name}-${partition.partition}. Start it with its previous host.id, and move such replicas first.`,
+      );
+    }
+  }
+  return undefined;
+}
 
 function lostBy(
   before: BrokerImage,

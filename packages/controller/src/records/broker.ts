@@ -33,8 +33,12 @@ export const registerBroker = record({
     /** A UUID of the broker's log directory. */
     directoryId: text,
   },
-  /** Only in stored images of a broker in controlled shutdown; see `BrokerImage`. */
-  optional: { controlledShutdownOffset: int64() },
+  optional: {
+    /** Only in stored images of a broker in controlled shutdown; see `BrokerImage`. */
+    controlledShutdownOffset: int64(),
+    hostId: text,
+  },
+  fieldFormats: { hostId: 'hostIds' },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;
     const shutdown = { inControlledShutdown, controlledShutdownOffset: controlledShutdownOffset ?? -1 };

@@ -189,8 +189,8 @@ export function minInsyncReplicas(config: TopicConfig, replicaCount: number): nu
   return Math.min(config.get('min.insync.replicas'), replicaCount);
 }
 
-/** The replication factor of a new topic whose request has none: the configured one, or the default, limited to the number of brokers. */
-export function defaultReplicationFactor(config: BrokerConfig, brokerCount: number): number {
+/** The replication factor of a new topic whose request has none: the configured one, or the default, limited to the number of hosts. */
+export function defaultReplicationFactor(config: BrokerConfig, hostCount: number): number {
   const factor = config.get('default.replication.factor');
-  return config.isSet('default.replication.factor') ? factor : Math.max(1, Math.min(factor, brokerCount));
+  return config.isSet('default.replication.factor') ? factor : Math.max(1, Math.min(factor, hostCount));
 }

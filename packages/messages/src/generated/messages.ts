@@ -410,6 +410,7 @@ export interface ClusterNode {
   'endpoints'?: (NodeEndpoint)[];
   'membership'?: (QuorumMembership);
   'drained'?: (boolean);
+  'hostId'?: (string);
 }
 
 export interface ClusterNodeOutput {
@@ -422,6 +423,7 @@ export interface ClusterNodeOutput {
   'endpoints': (NodeEndpointOutput)[];
   'membership': (QuorumMembershipOutput);
   'drained': (boolean);
+  'hostId': (string);
 }
 
 export interface CommitOffsetsRequest {

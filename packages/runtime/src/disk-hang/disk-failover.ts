@@ -147,8 +147,9 @@ export class DiskFailover {
    * which waits for the same threads as the disk.
    */
   #witnesses(): readonly NodeId[] {
-    const self = this.#self as number as BrokerId;
-    const ids = this.#options.metadata.image.brokers().flatMap(({ id, fenced }) => (fenced ? [] : [id]));
-    return ids.filter((id) => isWitness(id, self, ids)).map((id) => id as number as NodeId);
+    const { image } = this.#options.metadata;
+    const self = image.broker(this.#self) ?? { id: this.#self };
+    const unfenced = image.brokers().filter(({ fenced }) => !fenced);
+    return unfenced.filter((each) => isWitness(each, self, unfenced)).map(({ id }) => id as number as NodeId);
   }
 }

@@ -104,6 +104,7 @@ export function brokerLifecycle(
       brokerId: nodeId as BrokerId,
       endpoints: advertised.map(({ name, host, port }) => ({ name, host, port })),
       rack: config.get('broker.rack'),
+      hostId: config.get('host.id') || undefined,
       directoryId,
       previousBrokerEpoch: folder.cleanShutdown?.brokerEpoch ?? -1,
       flushPolicy: config.get('flush.policy'),

@@ -8,6 +8,7 @@ import {
   failure,
   type Failure,
   groupConfigOf,
+  hostCount,
   isFailure,
   minInsyncReplicas,
   topicConfigOf,
@@ -85,7 +86,7 @@ function withDefaults(
 
 function brokerEntries(context: NodeContext): readonly Entry[] {
   const config = configInForce(context);
-  const factor = defaultReplicationFactor(config, context.metadata.image.brokers().length);
+  const factor = defaultReplicationFactor(config, hostCount(context.metadata.image.brokers()));
   return withDefaults(config.entries(), {
     'default.replication.factor': factor,
     'min.insync.replicas': minInsyncReplicas(topicConfigOf(config, new Map()), factor),

@@ -1,7 +1,7 @@
 // Lists the reasons why a cluster is unhealthy, each with a suggested fix. A pure function of the metadata and the quorum status. Checks
 // that need the leader's knowledge run only on the leader.
 
-import { partitionName, type BrokerConfig, type BrokerId, type NodeId } from '@tidemark/core';
+import { hostLookup, partitionName, type BrokerConfig, type BrokerId, type NodeId } from '@tidemark/core';
 import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
 import { isSameReplica, majorityOf, type ReplicaKey } from '@tidemark/raft';
 import type { QuorumStatus, ReplicaProgress } from '../quorum/quorum-context.ts';
@@ -18,6 +18,7 @@ export type HealthProblem =
   | 'fenced-brokers'
   | 'silent-voters'
   | 'quorum-at-risk'
+  | 'voters-share-host'
   | 'lagging-observers';
 
 export interface HealthReason {
@@ -51,7 +52,12 @@ const CAUSES: ReadonlySet<HealthProblem> = new Set(['no-controller', 'fenced-bro
 
 /** Returns hanging disks and stopped nodes first, and then their consequences, the critical ones first. */
 export function healthReasons(inputs: HealthInputs): readonly HealthReason[] {
-  const reasons = [...brokerReasons(inputs), ...quorumReasons(inputs), ...partitionReasons(inputs)];
+  const reasons = [
+    ...brokerReasons(inputs),
+    ...quorumReasons(inputs),
+    ...hostReasons(inputs),
+    ...partitionReasons(inputs),
+  ];
   const rank = ({ what, severity }: HealthReason): number =>
     (CAUSES.has(what) ? 0 : 2) + (severity === 'critical' ? 0 : 1);
   return [...diskReasons(inputs), ...reasons.toSorted((one, other) => rank(one) - rank(other))];
@@ -111,6 +117,24 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
     reasons.push(atRisk(voters.length, silent.length));
   }
   return [...reasons, ...laggingReasons(quorum, self, silentMs)];
+}
+
+/** AddVoter prevents this, but the initial voters are chosen before their hosts are known. */
+function hostReasons({ image, quorum: { voters } }: HealthInputs): HealthReason[] {
+  const hostOf = hostLookup(image.brokers());
+  const shared = voters.filter(({ nodeId }) =>
+    voters.some((other) => other.nodeId !== nodeId && hostOf(other.nodeId) === hostOf(nodeId)),
+  );
+  if (shared.length === 0) return [];
+  return [
+    {
+      severity: 'warning',
+      what: 'voters-share-host',
+      detail: `the voters ${ids(shared)} share a host, so they can fail together`,
+      remedy: 'keep one voter on each host, and replace the others (docs/quorum.md)',
+      command: 'tidemark cluster info',
+    },
+  ];
 }
 
 function atRisk(voters: number, silent: number): HealthReason {

@@ -77,6 +77,7 @@ function nodeAnswers({ metadata }: QuorumContext): ClusterNode[] {
           ...(voter === undefined ? [] : (['NODE_ROLE_CONTROLLER'] as const)),
         ],
         rack: broker?.rack ?? '',
+        hostId: broker?.hostId ?? '',
         brokerEpoch: broker?.epoch ?? -1,
         fenced: broker?.fenced ?? false,
         inControlledShutdown: broker?.inControlledShutdown ?? false,

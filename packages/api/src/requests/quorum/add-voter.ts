@@ -37,12 +37,26 @@ function checked({ nodeId, directoryId, host, port }: AddVoterRequestOutput): Vo
   return { nodeId: nodeId as NodeId, directoryId: directory, endpoint: { host, port } };
 }
 
+/** A host with two votes could take the majority with it. */
+function checkHost({ metadata: { image, quorum } }: QuorumContext, id: number): Failure | undefined {
+  const hostId = image.broker(id)?.hostId;
+  if (hostId === undefined) return undefined;
+  const other = quorum.voters.find(({ nodeId }) => nodeId !== id && image.broker(nodeId)?.hostId === hostId);
+  if (other === undefined) return undefined;
+  return failure(
+    'INVALID_REQUEST',
+    `node ${id} is on host ${hostId}, which already has voter ${other.nodeId}: choose a node of another host`,
+  );
+}
+
 export const addVoter = defineRequest({
   name: 'AddVoter',
   allow: onCluster('alter'),
   async handle(context: QuorumContext, request: AddVoterRequestOutput): Promise<AddVoterResponse> {
     const voter = checked(request);
     if (isFailure(voter)) return { error: quorumError(context, voter) };
+    const conflict = checkHost(context, voter.nodeId);
+    if (conflict !== undefined) return { error: quorumError(context, conflict) };
     const changed = await context.metadata.changeVoters({ type: 'add', voter }, timeoutOf(request));
     return isFailure(changed) ? { error: quorumError(context, changed) } : {};
   },

@@ -1,5 +1,6 @@
 // Implements `tidemark broker ...`: lists, drains and replaces brokers.
 import type { Admin, BrokerInfo, ClusterDescription } from '@tidemark/client';
+import { hostLookup } from '@tidemark/core';
 import { currentTopics, withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
@@ -129,9 +130,10 @@ export async function drainBroker(
   return withAdmin(context.cluster, async (admin) => {
     const { id } = await knownBroker(admin, name!);
     if (options.replicas === true) {
-      const others = availableBrokers(await admin.describeCluster()).filter((each) => each.id !== id);
+      const cluster = await admin.describeCluster();
+      const others = availableBrokers(cluster).filter((each) => each.id !== id);
       const places = await placedPartitions(context, admin);
-      const plan = evacuationPlan(places.map(weighedBySize), id, others);
+      const plan = evacuationPlan(places.map(weighedBySize), id, others, hostLookup(cluster.nodes));
       return exitCodeOf(await evacuate(context, admin, id, { places, plan, options }), options);
     }
     await setDrained(admin, id, 'true');
@@ -218,7 +220,8 @@ export async function replaceBroker(
         hint: 'see why with `tidemark cluster health`',
       });
     }
-    const available = availableBrokers(await admin.describeCluster());
+    const cluster = await admin.describeCluster();
+    const available = availableBrokers(cluster);
     if (!available.some(({ id }) => id === next.id)) {
       throw new CommandFailure(`broker ${next.id} is drained and cannot take replicas`, {
         hint: `make it available with \`tidemark broker undrain ${next.id}\``,
@@ -226,7 +229,13 @@ export async function replaceBroker(
     }
     const places = await placedPartitions(context, admin);
     const others = available.filter(({ id }) => id !== old.id);
-    const plan = replacementPlan(places.map(weighedBySize), old.id, next.id, others);
+    const plan = replacementPlan(
+      places.map(weighedBySize),
+      old.id,
+      next.id,
+      others,
+      hostLookup(cluster.nodes),
+    );
     const isDone = await evacuate(context, admin, old.id, { places, plan, options });
     if (isDone && options.dryRun !== true) {
       context.io.stderr.write(

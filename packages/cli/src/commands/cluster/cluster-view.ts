@@ -38,8 +38,11 @@ const nodeColumns: readonly Column<NodeRow>[] = [
   },
 ];
 
+const hostColumn: Column<NodeRow> = { header: 'host', cell: ({ hostId }) => hostId || '-' };
+
 export function clusterView(cluster: ClusterDescription, wide: boolean): readonly string[] {
   const rows = cluster.nodes.map((node) => ({ ...node, controller: node.id === cluster.controllerId }));
+  const hasHosts = rows.some(({ hostId }) => hostId !== '');
   return [
     renderFields([
       ['cluster', cluster.clusterId],
@@ -52,7 +55,7 @@ export function clusterView(cluster: ClusterDescription, wide: boolean): readonl
       ...cluster.features.map(({ name, level }) => [name, level] as const),
       ['version', cluster.version],
     ]),
-    renderTable(rows, nodeColumns, { wide }),
+    renderTable(rows, hasHosts ? nodeColumns.toSpliced(1, 0, hostColumn) : nodeColumns, { wide }),
   ];
 }
 

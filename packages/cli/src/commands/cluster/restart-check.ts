@@ -1,7 +1,7 @@
 // Implements `tidemark cluster can-restart`: shows which nodes can be stopped now, or waits until they can. For rolling restarts and upgrades,
 // by hand or from a script. Contract: it waits only for conditions that can change by themselves, says which, and ends by `--timeout`.
 import { BrokersUnreachable, explainPartition, type Admin } from '@tidemark/client';
-import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
+import { hostLookup, MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { withAdmin } from '../../cluster-access.ts';
@@ -21,8 +21,10 @@ export type CheckNodes = (timeoutMs: number) => Promise<readonly RestartRow[]>;
 
 const CHECK_EVERY_MS = 1_000;
 
+const nodesOf = ({ nodeId, hostNodeIds = [nodeId] }: RestartRow): readonly number[] => hostNodeIds;
+
 const columns: readonly Column<RestartRow>[] = [
-  { header: 'node', cell: ({ nodeId, isController }) => `${nodeId}${isController ? '*' : ''}` },
+  { header: 'node', cell: (row) => `${nodesOf(row).join()}${row.isController ? '*' : ''}` },
   { header: 'restart', cell: ({ canRestart }) => (canRestart ? 'yes' : 'NO') },
   { header: 'reason', cell: ({ reasons }) => reasons.join('; ') || '-' },
 ];
@@ -39,7 +41,7 @@ export async function canRestart(
   const rows = await withAdmin(context.cluster, (admin) => {
     const check: CheckNodes = async (timeoutMs) => {
       const all = await currentRows(admin, timeoutMs, allowUnavailable);
-      const chosen = all.filter(({ nodeId }) => name === undefined || nodeId === Number(name));
+      const chosen = all.filter((row) => name === undefined || nodesOf(row).includes(Number(name)));
       if (chosen.length > 0) return chosen;
       throw usageFailure(`there is no node ${name ?? ''}`, 'list the nodes with `tidemark cluster info`');
     };
@@ -67,7 +69,7 @@ async function currentRows(
   const situations = await admin.describePartitions([], { timeoutMs });
   const quorum = await admin.describeQuorum({ timeoutMs });
   const nodeIds = nodes.map(({ id }) => id);
-  return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable);
+  return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
 }
 
 /**
@@ -94,7 +96,7 @@ export async function waitForRestart(
       const blocked = rows.filter((row) => !row.canRestart);
       if (blocked.length === 0 || blocked.some((row) => row.isPermanent)) return rows;
       awaited = blocked
-        .map(({ nodeId, reasons }) => `without node ${nodeId}, ${reasons.join('; ')}`)
+        .map((row) => `without node ${nodesOf(row).join()}, ${row.reasons.join('; ')}`)
         .join('; ');
     }
     if (awaited !== shown) io.stderr.write(`waiting: ${awaited}\n`);

@@ -1,5 +1,6 @@
 // Implements `tidemark reassign ...`: reassigns partitions with files in Kafka's format.
 import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client';
+import { hostLookup } from '@tidemark/core';
 import { currentTopics, withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
@@ -63,8 +64,11 @@ export async function planReassignment(
   if (!current && to === undefined)
     throw usageFailure('no brokers are given', 'give --to 1,2,3, or --current');
   const brokerIds = to === undefined ? [] : parseBrokerIds(to, '--to');
-  const places = await withAdmin(context.cluster, (admin) => placesOf(admin, topics));
-  const plan = current ? places : proposeReassignment(places, brokerIds);
+  const plan = await withAdmin(context.cluster, async (admin) => {
+    const places = await placesOf(admin, topics);
+    if (current) return places;
+    return proposeReassignment(places, brokerIds, hostLookup((await admin.describeCluster()).nodes));
+  });
   await write(context.io.stdout, `${JSON.stringify(reassignmentFile(plan), null, 2)}\n`);
   return undefined;
 }

@@ -1,5 +1,6 @@
 // Implements `tidemark cluster rebalance`: balances leaders, which copies no data, or replicas, which does.
 import type { Admin } from '@tidemark/client';
+import { hostLookup } from '@tidemark/core';
 import { setTimeout } from 'node:timers/promises';
 import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -49,12 +50,17 @@ export async function rebalance(
   return withAdmin(context.cluster, async (admin) => {
     if (options.by === 'leaders') return exitCodeOf(await rebalanceLeaders(context, admin, options), options);
     const places = await placedPartitions(context, admin);
-    const available = availableBrokers(await admin.describeCluster());
+    const cluster = await admin.describeCluster();
     const loads = options.by === 'load' ? await loadsOf(context, admin, places) : undefined;
     const weighed = places.map((place) =>
       loads === undefined ? weighedBySize(place) : { ...place, weight: loads.get(nameOf(place)) ?? 0 },
     );
-    const plan = balanceReplicaPlan(weighed, available, options.maxMoves);
+    const plan = balanceReplicaPlan(
+      weighed,
+      availableBrokers(cluster),
+      options.maxMoves,
+      hostLookup(cluster.nodes),
+    );
     return exitCodeOf(await runMoves(context, admin, places, plan, options), options);
   });
 }
