@@ -106,7 +106,7 @@ export function runCommand(...parameters: Parameters<typeof startCommand>): Prom
 }
 
 /** Like `runCommand`, but without the cost of a process. Not for commands that need signals, real pipes, or a process of their own. */
-async function runInProcess(
+export async function runInProcess(
   args: readonly string[],
   input: string | Uint8Array = '',
 ): Promise<CommandResult> {

@@ -1,6 +1,9 @@
 export { startBroker, type BrokerOptions, type RunningBroker } from './process/start-broker.ts';
 export { runServer, type ServerOptions } from './process/server-main.ts';
 export { withMemoryDefaults } from './process/memory-defaults.ts';
+export { memoryLimitBytes } from './process/memory-limit.ts';
+export { HttpListener, type HealthCheck, type HealthReasons } from './listeners/http-listener.ts';
+export { bindTo } from './listeners/listeners.ts';
 export { RequestServer } from './request-server.ts';
 export type { ServiceListeners } from './security/node-security.ts';
 export { RequestMetrics } from './metrics/request-metrics.ts';

@@ -21,6 +21,12 @@ export {
 export * from './config/descriptor.ts';
 export * from './config/environment.ts';
 export * from './config/group-overrides.ts';
+export {
+  hostDirectoryName,
+  hostNodeId,
+  MAX_HOST_BROKERS,
+  nodeIdsWithDirectory,
+} from './config/host-configs.ts';
 export * from './config/listeners.ts';
 export * from './config/no-limit.ts';
 export { nodeRole, type NodeRole, type QuorumMembership } from './config/node-role.ts';

@@ -1,4 +1,5 @@
 export { freePorts, isFreePort } from './free-ports.ts';
+export { aborted, keepRunning } from './keep-running.ts';
 export { PeerLinks, type LinkState } from './peer-links.ts';
 export {
   cleanEnvironment,

@@ -18,6 +18,8 @@ export interface Listeners {
 export interface ServerOptions {
   /** Node.js options and the script of the `tidemark` command. */
   readonly command: readonly string[];
+  /** Further options of `tidemark server`. `settings` override them. */
+  readonly args?: readonly string[];
   /**
    * Broker settings by name, or a function of the addresses of the previous start. By default, `log.dirs` is `data` in the directory, and
    * `listeners` contains CLIENT, PEER and HTTP on free ports of 127.0.0.1, which stay the same after a restart.
@@ -105,7 +107,13 @@ export class ServerProcess {
 
   /** Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log. */
   async start(): Promise<void> {
-    const { command, settings, environment = cleanEnvironment(), stderr = 'collect' } = this.#options;
+    const {
+      command,
+      args = [],
+      settings,
+      environment = cleanEnvironment(),
+      stderr = 'collect',
+    } = this.#options;
     const chosen = {
       listeners: this.#defaultListeners(),
       'log.dirs': this.dataDirectory,
@@ -113,7 +121,7 @@ export class ServerProcess {
     };
     const flags = Object.entries(chosen).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
     await mkdir(this.directory, { recursive: true });
-    const child = spawn(process.execPath, [...command, 'server', '--end-with-parent', ...flags], {
+    const child = spawn(process.execPath, [...command, 'server', '--end-with-parent', ...args, ...flags], {
       // The server runs in its own process group, so that Ctrl-C in a terminal only reaches this process, which then stops its servers.
       detached: true,
       stdio: ['ignore', 'pipe', stderr === 'inherit' ? 'inherit' : 'pipe', 'ipc'],

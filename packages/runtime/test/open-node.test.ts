@@ -140,6 +140,16 @@ describe('a node', () => {
     expect(await machine.names).to.include('.clean-shutdown');
   });
 
+  it('does not start if another broker of its host has data but would not run', async () => {
+    const machine = new Machine();
+    await machine.clock.settle(machine.disk.makeDirectory('node.2001'));
+    for (const file of ['', 'host.brokers=2', 'host.brokers=3\nhost.node.id.step=100']) {
+      const error = await machine.start(file).catch((cause: unknown) => cause);
+      expect((error as Error).message).to.contain('/data/node.2001 has the data of node 2001');
+    }
+    expect((await machine.start('host.brokers=3')).self).to.equal(1);
+  });
+
   it('rejects the directory of another node and leaves it usable', async () => {
     const machine = new Machine();
     await machine.stop(await machine.start());

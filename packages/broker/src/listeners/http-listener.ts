@@ -3,7 +3,6 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import type { Readiness } from './readiness.ts';
 
 /** Maximum number of connections. A new connection above the limit closes the one that has been idle the longest. */
 const MAX_CONNECTIONS = 256;
@@ -14,8 +13,14 @@ const SHARED_PAGE_MS = 1_000;
 /** A connection that takes longer than this to read its page is closed. */
 const READ_TIMEOUT_MS = 10_000;
 
+export type HealthCheck = '/healthz' | '/readyz';
+/** Why a check fails, by name. Empty if it passes. */
+export type HealthReasons = Readonly<Record<string, string>>;
+
+const STATUS = { '/healthz': ['ok', 'not alive'], '/readyz': ['ready', 'not ready'] } as const;
+
 export interface HttpListenerOptions {
-  readonly readiness: Readiness;
+  readonly readiness: { check(path: HealthCheck): HealthReasons | Promise<HealthReasons> };
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   readonly onError: (cause: unknown) => void;
   /**
@@ -96,23 +101,20 @@ export class HttpListener {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.once('finish', () => this.#answered(request.socket));
-    const [path] = (request.url ?? '').split('?', 1);
+    const [path = ''] = (request.url ?? '').split('?', 1);
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       json(response, 405, { error: 'only GET is supported' });
       return;
     }
-    const { readiness } = this.#options;
-    switch (path ?? '') {
-      case '/healthz': {
-        const { disk } = readiness.reasons;
-        if (disk === undefined) json(response, 200, { status: 'ok' });
-        else json(response, 503, { status: 'not alive', reasons: { disk } });
+    switch (path) {
+      case '/healthz':
+      case '/readyz': {
+        const reasons = await this.#options.readiness.check(path);
+        const [passed, failed] = STATUS[path];
+        if (Object.keys(reasons).length === 0) json(response, 200, { status: passed });
+        else json(response, 503, { status: failed, reasons });
         return;
       }
-      case '/readyz':
-        if (readiness.ready) json(response, 200, { status: 'ready' });
-        else json(response, 503, { status: 'not ready', reasons: readiness.reasons });
-        return;
       case '/metrics':
         await this.#answerPage(request, response);
         return;

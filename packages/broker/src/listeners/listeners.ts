@@ -327,7 +327,8 @@ function tlsOptions(
   };
 }
 
-async function bindTo(
+/** Returns the bound port. Throws `StartupError`. */
+export async function bindTo(
   listener: Listener,
   server: { listen(host: string, port: number): Promise<number> },
 ): Promise<number> {

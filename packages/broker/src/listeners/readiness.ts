@@ -4,6 +4,7 @@
 
 import type { HealthRegistry } from '@tidemark/rpc';
 import type { CatchUp } from '@tidemark/runtime';
+import type { HealthCheck, HealthReasons } from './http-listener.ts';
 
 export class Readiness {
   readonly #reasons = new Map<string, string>();
@@ -28,6 +29,12 @@ export class Readiness {
   /** From now on, the node is ready only when it has caught up. */
   require(catchUp: Pick<CatchUp, 'pending'>): void {
     this.#catchUp = catchUp;
+  }
+
+  check(path: HealthCheck): HealthReasons {
+    if (path === '/readyz') return this.reasons;
+    const disk = this.#reasons.get('disk');
+    return disk === undefined ? {} : { disk };
   }
 
   get ready(): boolean {

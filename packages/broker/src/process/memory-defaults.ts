@@ -3,7 +3,7 @@
 
 import { getHeapStatistics } from 'node:v8';
 import type { BrokerConfig } from '@tidemark/core';
-import { memoryLimitBytes } from './memory-limit.ts';
+import { memoryShareBytes } from './memory-limit.ts';
 import { memoryNeededBytes } from './memory-sizing.ts';
 
 const MIB = 1024 * 1024;
@@ -34,7 +34,7 @@ const minimums = {
 /** Returns `config` with the largest defaults that fit, or with the minimums if none do. Sizes are in bytes. */
 export function withMemoryDefaults(
   config: BrokerConfig,
-  limitBytes = memoryLimitBytes(),
+  limitBytes = memoryShareBytes(config),
   heapBytes = getHeapStatistics().heap_size_limit,
 ): BrokerConfig {
   const withinHeap = withJobIdsIn(config, heapBytes);

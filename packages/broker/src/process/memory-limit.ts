@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
+import type { BrokerConfig } from '@tidemark/core';
 
 const ROOT = '/sys/fs/cgroup';
 
@@ -11,6 +12,11 @@ export function memoryLimitBytes(): number {
   // 0, or undefined in Node 20, if there is no limit.
   const constrained = process.constrainedMemory() || Infinity;
   return Math.min(totalmem(), constrained, cgroupLimitBytes(readIfPossible));
+}
+
+/** The part of that limit that one broker may use. The brokers of a host get equal parts. */
+export function memoryShareBytes(config: BrokerConfig): number {
+  return memoryLimitBytes() / Math.max(1, config.get('host.brokers'));
 }
 
 /** Infinity if there is no limit. `read` returns undefined for a file that cannot be read. */

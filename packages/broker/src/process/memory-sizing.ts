@@ -7,7 +7,7 @@ import { defaultCoordinatorLimits, defaultPeerRequestLimits } from '@tidemark/ru
 import type { Logger } from 'pino';
 import { MAX_PAGES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
-import { memoryLimitBytes } from './memory-limit.ts';
+import { memoryShareBytes } from './memory-limit.ts';
 import { maxHeldBytes } from '@tidemark/api';
 
 const MIB = 1024 * 1024;
@@ -61,7 +61,7 @@ export function memoryNeededBytes(config: BrokerConfig, heapBytes: number): numb
 export function warnOfMemory(
   config: BrokerConfig,
   log: Logger,
-  haveBytes = memoryLimitBytes(),
+  haveBytes = memoryShareBytes(config),
   heapBytes = getHeapStatistics().heap_size_limit,
 ): void {
   const needBytes = memoryNeededBytes(config, heapBytes);

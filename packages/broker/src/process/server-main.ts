@@ -17,13 +17,15 @@ import {
 import { createLogger } from './logger.ts';
 import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
 import { withMemoryDefaults } from './memory-defaults.ts';
-import { memoryLimitBytes } from './memory-limit.ts';
+import { memoryShareBytes } from './memory-limit.ts';
 import { ProcessExit } from './process-exit.ts';
 import { StartupError } from '@tidemark/runtime';
 
 export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onListening'> {
   /** Print one line of JSON on stdout when the node is ready: node id, cluster id and addresses by listener. */
   readonly announce?: boolean;
+  /** A second signal does not interrupt the shutdown. systemd signals the brokers of a host as well as their supervisor, which repeats it. */
+  readonly isSupervised?: boolean;
 }
 
 const EXIT_REFUSED = 1;
@@ -38,7 +40,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const resolved = resolveConfig(brokerConfigs, options);
   if (!resolved.ok) return refuse(describeProblems(resolved.problems));
   const config = withMemoryDefaults(resolved.config);
-  collectSoonerIfSmall();
+  collectSoonerIfSmall(config);
   const log = createLogger(config.get('logging.level'), { node: config.get('node.id') });
   log.info({ settings: settingsGiven(config) }, 'configuration');
   for (const { name, source, reason } of resolved.ignored) {
@@ -52,7 +54,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
   };
   process.on('uncaughtException', dying);
   process.on('unhandledRejection', dying);
-  const stopped = signalled(exit);
+  const stopped = signalled(exit, options.isSupervised === true);
   let broker: RunningBroker | undefined;
   const onFailure = (cause: unknown): void => {
     if (broker === undefined) exit.now(exitCodeOf(cause));
@@ -120,8 +122,8 @@ function optimizeSooner(): void {
  * Node gives the heap half of the memory, but at least 256 MiB, and does not see the limits of higher control groups. The heap limit cannot be
  * changed in a running process. If it is too high, the heap must stay close to its live size instead.
  */
-function collectSoonerIfSmall(): void {
-  if (getHeapStatistics().heap_size_limit > memoryLimitBytes() * MAX_HEAP_SHARE)
+function collectSoonerIfSmall(config: BrokerConfig): void {
+  if (getHeapStatistics().heap_size_limit > memoryShareBytes(config) * MAX_HEAP_SHARE)
     setFlagsFromString('--heap-growing-percent=50');
 }
 
@@ -140,13 +142,13 @@ function refuse(line: string): number {
   return EXIT_REFUSED;
 }
 
-/** Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately. */
-function signalled(exit: ProcessExit): Promise<'signal'> {
+/** Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately, unless it `isSupervised`. */
+function signalled(exit: ProcessExit, isSupervised: boolean): Promise<'signal'> {
   return new Promise((resolve) => {
     let seen = false;
     for (const [name, number] of Object.entries(SIGNALS)) {
       process.on(name, () => {
-        if (seen) exit.now(128 + number);
+        if (seen && !isSupervised) exit.now(128 + number);
         seen = true;
         resolve('signal');
       });

@@ -14,12 +14,16 @@ export function declareServer(host: Host, program: Command): void {
     )
     // Used by `tidemark dev` for the servers it starts.
     .addOption(new Option('--end-with-parent').hideHelp())
+    // Used by a server with `host.brokers` for its brokers.
+    .addOption(new Option('--in-host').hideHelp())
     .addHelpText(
       'after',
       `
 Every setting also has an environment variable: TIDEMARK_ plus the name in capitals, with "." as "_", "_" as "__" and "-" as "___",
 e.g. TIDEMARK_LOG_DIRS. --set overrides the environment, which overrides the file. A server.properties of Kafka and
-the KAFKA_ variables of its image work, too.`,
+the KAFKA_ variables of its image work, too.
+
+A broker uses one core. --set host.brokers=0 runs one broker for each core.`,
     );
   runs(host, server, async () => (await import('../commands/server/server.ts')).runServer);
 

@@ -8,6 +8,7 @@ import { aliasSpecs } from './kafka-aliases.ts';
 import { checkListeners } from './listeners.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { groupSpecs } from './group-configs.ts';
+import { hostSpecs } from './host-configs.ts';
 import { scheduleSpecs } from './schedule-configs.ts';
 import { shareSpecs } from './share-configs.ts';
 import { transactionSpecs } from './transaction-configs.ts';
@@ -34,10 +35,7 @@ const nodeSpecs = {
   'broker.rack': string('', {
     doc: 'The location of this node, such as a rack or an availability zone. Replicas of a partition are spread across racks.',
   }),
-  'host.id': string('', {
-    own: true,
-    doc: 'The name of the machine, if it runs several brokers. Brokers with the same value never hold two replicas of a partition, count as one witness of a failure, and are checked together by `tidemark cluster can-restart`. If empty, the broker counts as a host of its own. Needs metadata.version 2.',
-  }),
+  ...hostSpecs,
   listeners: list(['CLIENT://0.0.0.0:9290', 'PEER://0.0.0.0:9291', 'HTTP://0.0.0.0:9292'], {
     check: listenerCheck,
     doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',

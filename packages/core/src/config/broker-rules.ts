@@ -3,6 +3,7 @@
 import { configTable, type Config, type ConfigRule } from './config.ts';
 import { type ConfigSpec } from './descriptor.ts';
 import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
+import { defaultHostId, hostRule } from './host-configs.ts';
 import { aliasDefaults, aliasRule } from './kafka-aliases.ts';
 import { kafkaCompatibility } from './kafka-compatibility.ts';
 import { kafkaSpecOf } from './kafka-settings.ts';
@@ -44,6 +45,7 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
   aliasRule,
   roleRule,
   sessionRule,
+  hostRule,
   (config) =>
     config.get('log.dirs').length === 1
       ? []
@@ -129,6 +131,7 @@ export const brokerConfigs = configTable<BrokerSpecs>({
       isKafkaConfig(config)
         ? defaultKafkaListeners(config)
         : (brokerSpecs.listeners.default as readonly string[]),
+    'host.id': defaultHostId,
     'auto.create.topics.enable': isKafkaConfig,
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
     'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),

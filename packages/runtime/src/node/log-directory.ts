@@ -1,6 +1,14 @@
 // The log directory at startup: checks its identity, locks it and recovers the logs.
 
-import { DiskError, initialClusterId, nodeRole, type BrokerConfig } from '@tidemark/core';
+import {
+  DiskError,
+  hostDirectoryName,
+  hostNodeId,
+  initialClusterId,
+  nodeIdsWithDirectory,
+  nodeRole,
+  type BrokerConfig,
+} from '@tidemark/core';
 import { LogFolder, type FolderEvents } from '@tidemark/log';
 import { METADATA_LOG_NAME } from '../metadata-batch.ts';
 import { checkMetaProperties, createMetaProperties, type MetaProperties } from './meta-properties.ts';
@@ -31,6 +39,7 @@ export async function checkDirectory(
   const meta = isPresent ? await checkMetaProperties(disk, config, directory) : undefined;
   const entries = isPresent ? await disk.list(ROOT) : [];
   const names = entries.filter(({ kind }) => kind === 'directory').map(({ name }) => name);
+  checkHostDirectories(config, directory, names);
   const partitions = names.filter((name) => /-\d+$/.test(name));
   if (partitions.length > 0 && !names.includes(METADATA_LOG_NAME)) {
     throw new StartupError(
@@ -55,6 +64,18 @@ export async function checkDirectory(
     );
   }
   return undefined;
+}
+
+/** The directory of a host's first broker contains those of the others. Each of them must belong to a broker that runs. */
+function checkHostDirectories(config: BrokerConfig, directory: string, names: readonly string[]): void {
+  const count = config.get('host.brokers');
+  const running = Array.from({ length: count }, (_, index) => hostNodeId(config, index));
+  const orphan = nodeIdsWithDirectory(names).find((id) => !running.includes(id));
+  if (orphan === undefined) return;
+  throw new StartupError(
+    `${directory}/${hostDirectoryName(orphan)} has the data of node ${orphan}, which does not run with host.brokers=${count} and host.node.id.step=${config.get('host.node.id.step')}`,
+    'restore these settings; to remove the broker, move its replicas away first and then delete its directory (docs/operations.md)',
+  );
 }
 
 export function openLogFolder(

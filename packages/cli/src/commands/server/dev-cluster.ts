@@ -1,6 +1,6 @@
 // Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts those that exit. The ports start at `--port` in
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
-import { freePorts, isFreePort, ServerProcess } from '@tidemark/processes';
+import { aborted, freePorts, isFreePort, keepRunning, ServerProcess } from '@tidemark/processes';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { write, type CommandContext } from '../../command-context.ts';
@@ -55,7 +55,6 @@ interface DevNode {
 
 /** Runs until the command is interrupted. */
 export async function runDevCluster(context: CommandContext, options: DevClusterOptions): Promise<undefined> {
-  // One promise for all waits: each call adds a listener to the signal that stays until the end.
   const stopped = aborted(context.interruption.signal);
   const nodes = await makeNodes(options);
   try {
@@ -84,24 +83,17 @@ async function startNode({ id, server }: DevNode): Promise<void> {
 }
 
 /** Restarts the node whenever it exits, until `stopped` resolves. Rejects if a restart fails. */
-async function keep(context: CommandContext, node: DevNode, stopped: Promise<'aborted'>): Promise<never> {
+function keep({ io }: CommandContext, node: DevNode, stopped: Promise<'aborted'>): Promise<void> {
   const { id, server } = node;
-  const never = new Promise<never>(() => undefined);
-  for (;;) {
-    const { pid } = server;
-    const how = await Promise.race([server.ended(), stopped]);
-    if (how === 'aborted') return never;
-    context.io.stderr.write(`node ${id} (pid ${pid}) exited with ${how}, restarting it\n`);
-    if ((await Promise.race([setTimeout(RESTART_MS), stopped])) === 'aborted') return never;
-    await startNode(node);
-    context.io.stderr.write(`node ${id} is running again (pid ${server.pid})\n`);
-  }
-}
-
-function aborted(signal: AbortSignal): Promise<'aborted'> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve('aborted');
-    signal.addEventListener('abort', () => resolve('aborted'), { once: true });
+  return keepRunning(server, stopped, {
+    onExit: (how) => {
+      io.stderr.write(`node ${id} (pid ${server.pid}) exited with ${how}, restarting it\n`);
+      return RESTART_MS;
+    },
+    restart: async () => {
+      await startNode(node);
+      io.stderr.write(`node ${id} is running again (pid ${server.pid})\n`);
+    },
   });
 }
 

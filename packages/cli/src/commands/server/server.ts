@@ -2,9 +2,18 @@
 import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { brokerConfigs, describeProblems, resolveConfig, type ConfigInputs } from '@tidemark/core';
+import {
+  brokerConfigs,
+  describeProblems,
+  resolveConfig,
+  type BrokerConfig,
+  type ConfigInputs,
+} from '@tidemark/core';
 import { parseAssignments, write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
+import { brokerCount } from '../../host/host-layout.ts';
+import { machineOf, runHost } from '../../host/run-host.ts';
+import { heapMib } from '../../host/supervised-broker.ts';
 import { renderList, type Column } from '../../output/report.ts';
 
 /** The options that name the settings of a node. */
@@ -15,6 +24,7 @@ export interface NodeOptions {
 
 interface ServerOptions extends NodeOptions {
   readonly endWithParent?: boolean;
+  readonly inHost?: boolean;
   readonly printConfig?: boolean;
 }
 
@@ -37,7 +47,7 @@ export async function configInputs(
 export async function runServer(
   context: CommandContext,
   _args: readonly string[],
-  { endWithParent = false, printConfig = false, ...node }: ServerOptions,
+  { endWithParent = false, inHost = false, printConfig = false, ...node }: ServerOptions,
 ): Promise<number | undefined> {
   // The IPC channel closes when the parent exits for any reason, so that a killed parent leaves no servers running.
   if (endWithParent) {
@@ -48,8 +58,17 @@ export async function runServer(
   }
   const inputs = await configInputs(context, node);
   if (printConfig) return printEffective(context, inputs);
+  const resolved = resolveConfig(brokerConfigs, inputs);
+  if (resolved.ok && resolved.config.get('host.brokers') !== 1 && !inHost) {
+    const file = node.config === undefined ? [] : ['--config', node.config];
+    return runHost(context, resolved.config, [
+      ...file,
+      ...(node.set ?? []).flatMap((each) => ['--set', each]),
+    ]);
+  }
   return run({
     ...inputs,
+    isSupervised: inHost,
     announce: true,
     // Reports the ports to the parent before the node is ready. On a cluster's first start, the other nodes need them to form the quorum.
     ...(endWithParent ? { onListening: (listening) => process.send?.({ listening }) } : {}),
@@ -69,11 +88,22 @@ const columns: readonly Column<EffectiveSetting>[] = [
   { header: 'source', cell: ({ source }) => source },
 ];
 
+/** Applies the memory limit, or the share of it that each broker of a host gets. */
+function withDefaults(config: BrokerConfig): BrokerConfig {
+  if (config.get('host.brokers') === 1) return withMemoryDefaults(config);
+  const value = brokerCount(config, machineOf(config));
+  const heap = heapMib(value);
+  const counted = config.overlaid(
+    new Map([['host.brokers', { value, source: config.source('host.brokers') }]]),
+  );
+  return withMemoryDefaults(counted, undefined, heap && heap * 1024 * 1024);
+}
+
 /** Reports invalid settings with the same errors as the server. */
 async function printEffective(context: CommandContext, inputs: ConfigInputs): Promise<undefined> {
   const resolved = resolveConfig(brokerConfigs, inputs);
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));
-  const settings = withMemoryDefaults(resolved.config)
+  const settings = withDefaults(resolved.config)
     .entries()
     .map(({ name, value, source }) => ({ name, value, source: source.where }));
   await write(context.io.stdout, renderList(context.output ?? 'table', settings, columns));

@@ -1,0 +1,122 @@
+// The process of one broker of a host: its command line, its share of the memory, and its restarts.
+import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
+import { backoffMs, parseProperties, type BrokerConfig } from '@tidemark/core';
+import { keepRunning, ServerProcess, type Listeners } from '@tidemark/processes';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { HostBroker } from './host-layout.ts';
+import type { MonitoredBroker } from './host-monitor.ts';
+
+const MIB = 1024 * 1024;
+const RESTART_BACKOFF = { firstMs: 500, maxMs: 30_000 };
+/** The backoff starts again if a broker was ready for this long. */
+const STABLE_MS = 60_000;
+
+export type Log = ReturnType<typeof createLogger>;
+
+interface HostOptions {
+  readonly config: BrokerConfig;
+  /** The options of `tidemark server` that name the configuration. */
+  readonly args: readonly string[];
+  /** The number of brokers on the host. */
+  readonly count: number;
+  readonly log: Log;
+}
+
+/**
+ * The heap of each of `count` brokers in MiB, or undefined if the operator has set it. This is Node's rule for one process, applied to the
+ * broker's share of the memory.
+ */
+export function heapMib(count: number): number | undefined {
+  const given = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
+  if (/--max[-_]old[-_]space[-_]size/.test(given)) return undefined;
+  return Math.min(4096, Math.max(256, Math.floor(memoryLimitBytes() / count / 2 / MIB)));
+}
+
+export class SupervisedBroker implements MonitoredBroker {
+  readonly nodeId: number;
+  readonly isNew: boolean;
+  /** Resolves when the broker is ready for the first time. */
+  readonly ready: Promise<void>;
+  http: string | undefined;
+  restarts = 0;
+  readonly #server: ServerProcess;
+  readonly #host: HostOptions;
+  #onReady: () => void = () => undefined;
+  #pid: number | undefined;
+  #readyAtMs = Infinity;
+  #failures = 0;
+  #clusterId: string | undefined;
+
+  constructor({ nodeId, isNew, settings }: HostBroker, host: HostOptions) {
+    this.nodeId = nodeId;
+    this.isNew = isNew;
+    this.#host = host;
+    this.ready = new Promise((resolve) => (this.#onReady = resolve));
+    const heap = heapMib(host.count);
+    this.#server = new ServerProcess(process.cwd(), {
+      command: [
+        ...process.execArgv,
+        ...(heap === undefined ? [] : [`--max-old-space-size=${heap}`]),
+        process.argv[1]!,
+      ],
+      args: [...host.args, '--in-host'],
+      settings: () => ({
+        ...settings,
+        ...(this.#clusterId === undefined ? {} : { 'cluster.id': this.#clusterId }),
+      }),
+      environment: process.env,
+      stderr: 'inherit',
+      onSpawn: (pid) => (this.#pid = pid),
+      onListening: ({ HTTP }) => (this.http = HTTP),
+    });
+  }
+
+  /** Available once the broker is ready. */
+  get description(): { nodeId: number; pid: number | undefined; addresses: Listeners } {
+    return { nodeId: this.nodeId, pid: this.#pid, addresses: this.#server.listeners };
+  }
+
+  /** Rejects if the process exits before it is ready. */
+  async start(): Promise<void> {
+    await this.#server.start();
+    this.#readyAtMs = performance.now();
+    this.#onReady();
+  }
+
+  /** Starts the broker unless it `isStarted`, and restarts it until `stopped` resolves. */
+  async keep(stopped: Promise<'aborted'>, isStarted: boolean): Promise<void> {
+    const { config, log } = this.#host;
+    const restart = async (): Promise<void> => {
+      if (config.get('cluster.id') === '') this.#clusterId ??= await storedClusterId(config);
+      // The process has logged the cause, and `onExit` follows.
+      await this.start().catch(() => undefined);
+    };
+    if (!isStarted && (await Promise.race([stopped, restart()])) === 'aborted') return;
+    await keepRunning(this.#server, stopped, {
+      restart,
+      onExit: (how) => {
+        this.#failures = performance.now() - this.#readyAtMs >= STABLE_MS ? 1 : this.#failures + 1;
+        this.#readyAtMs = Infinity;
+        this.http = undefined;
+        this.restarts++;
+        const pauseMs = Math.round(backoffMs(RESTART_BACKOFF, this.#failures, Math.random));
+        log.error({ node: this.nodeId, pid: this.#pid, how, pauseMs }, 'a broker has exited; restarting it');
+        return pauseMs;
+      },
+    });
+  }
+
+  /** Returns false if the broker was serving and did not shut down cleanly. */
+  async stop(): Promise<boolean> {
+    const wasReady = this.#readyAtMs < Infinity;
+    this.http = undefined;
+    return (await this.#server.stop()) === 0 || !wasReady;
+  }
+}
+
+/** A cluster of one node generates its ID. Undefined until the first broker has stored it. */
+async function storedClusterId(config: BrokerConfig): Promise<string | undefined> {
+  const text = await readFile(join(config.get('log.dirs')[0]!, 'meta.properties'), 'utf8').catch(() => '');
+  return parseProperties(text).find(({ name }) => name === 'cluster.id')?.value;
+}
