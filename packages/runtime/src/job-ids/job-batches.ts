@@ -1,6 +1,15 @@
 // Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences do not change.
 
-import { ANONYMOUS, encodeUtf8, isFailure, NO_LIMIT, type Failure, type Offset } from '@tidemark/core';
+import {
+  ANONYMOUS,
+  encodeUtf8,
+  isFailure,
+  joinBytes,
+  NO_LIMIT,
+  sizeOfParts,
+  type Failure,
+  type Offset,
+} from '@tidemark/core';
 import {
   BatchBuilder,
   compactBatch,
@@ -113,7 +122,7 @@ export function withOwner({ bytes, batches }: Batches, owner: string, codecs: Co
     const { compression, producerId, producerEpoch, baseSequence, isTransactional } = batch;
     return builder.build({ compression, codecs, producerId, producerEpoch, baseSequence, isTransactional });
   });
-  return joined(changed);
+  return joinBytes(changed, sizeOfParts(changed));
 }
 
 /** The request without the records that have these indexes in it. They leave gaps, as after compaction. */
@@ -142,7 +151,7 @@ export function withoutRecords(
     first += batch.recordCount;
     at += part.length;
   }
-  return { bytes: joined(parts), batches: changed };
+  return { bytes: joinBytes(parts, sizeOfParts(parts)), batches: changed };
 }
 
 /** The batch has been validated. */
@@ -150,14 +159,4 @@ function cursorOn(batch: Uint8Array, codecs: Codecs): RecordCursor {
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
   cursor.load(batch);
   return cursor;
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }

@@ -8,6 +8,7 @@ import {
   failure,
   invariant,
   isFailure,
+  sizeOfParts,
   partitionName,
   type Clock,
   type Failure,
@@ -626,7 +627,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       this.#deadLetters?.start();
       if (acquired.length > 0) {
         const parts = bytesOf(batches, acquired);
-        const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0);
+        const sizeBytes = sizeOfParts(parts);
         const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);
         return delivery;

@@ -1,6 +1,6 @@
 // Hides the scheduled records of a produce request before it is appended.
 
-import { failure, type Failure, type TimestampMs } from '@tidemark/core';
+import { failure, sizeOfParts, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
 import { hideScheduled } from '@tidemark/schedule';
 
@@ -35,7 +35,7 @@ export function withoutScheduled(
   }));
   const hidden = hideScheduled(requested, nowMs, codecs, owner);
   if (!hidden.ok) return hidden;
-  const joined = new Uint8Array(hidden.batches.reduce((sum, { length }) => sum + length, 0));
+  const joined = new Uint8Array(sizeOfParts(hidden.batches));
   const appended: ValidatedBatch[] = [];
   let at = 0;
   for (const batch of hidden.batches) {
