@@ -20,7 +20,7 @@ export class DeadLetters {
   #sizeBytes = 0;
   #lastReason: string | undefined;
 
-  /** About the memory of the dead letters that are not stored yet, including those that were taken. */
+  /** Estimated memory of the dead letters that are queued or being written, in bytes. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }

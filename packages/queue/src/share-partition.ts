@@ -210,7 +210,7 @@ export class SharePartition {
     return this.#inspection.urgency(timestampMs);
   }
 
-  /** Whether so many records are unfinished that no later ones are read. */
+  /** True at a limit on unfinished records. No further records are read then. */
   get isFull(): boolean {
     const { maxIndexBytes, maxStateBytes } = this.settings;
     return (

@@ -189,8 +189,8 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
   }
 
   /**
-   * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Those that the log of the topic
-   * has from this sequence on are delivered.
+   * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Records in the topic's log
+   * from this sequence on are already delivered.
    */
   count(destination: Destination): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
     const { waiting, progress } = this.#state.of(destination);

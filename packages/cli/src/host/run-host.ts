@@ -1,4 +1,4 @@
-// Implements `tidemark server` with `host.brokers`: runs one process for each broker, restarts those that exit, and serves the host's HTTP
+// Implements `tidemark server` with `host.brokers`: runs one process for each broker, restarts it if it exits, and serves the host's HTTP
 // listener. Contract: the command fails if the first broker cannot start, as a single node would. No broker outlives it.
 import { bindTo, createLogger, HttpListener, memoryLimitBytes } from '@tidemark/broker';
 import { brokerListeners, hostAndPort, type BrokerConfig } from '@tidemark/core';

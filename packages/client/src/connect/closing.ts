@@ -10,7 +10,7 @@ export class Closing {
   readonly #timeout = new AbortController();
   readonly #timer: DeadlineTimer;
   #closed: Promise<void> | undefined;
-  #isOver = false;
+  #isClosed = false;
 
   /** `close` stops waiting when its signal is aborted. */
   constructor(clock: Clock, close: (timeout: AbortSignal) => Promise<void>) {
@@ -24,9 +24,9 @@ export class Closing {
   }
 
   within(timeoutMs: number): Promise<void> {
-    if (!this.#isOver) this.#timer.setAt(this.#clock.monotonicMs() + timeoutMs);
+    if (!this.#isClosed) this.#timer.setAt(this.#clock.monotonicMs() + timeoutMs);
     return (this.#closed ??= this.#close(this.#timeout.signal).finally(() => {
-      this.#isOver = true;
+      this.#isClosed = true;
       this.#timer.cancel();
     }));
   }

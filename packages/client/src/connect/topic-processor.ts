@@ -184,15 +184,15 @@ export class TopicProcessor<T> implements WorkerLoop {
       const endMs = clock.monotonicMs() + MAX_ROUND_MS;
       for (const record of records) {
         if (stopped.has(record.partition)) continue;
-        const isOver =
+        const mustStop =
           closing.aborted || clock.monotonicMs() >= endMs || round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
-        const isSuspect = !isOver && record.offset <= this.#suspectsTo.get(record.partition)!;
+        const isSuspect = !mustStop && record.offset <= this.#suspectsTo.get(record.partition)!;
         if (isSuspect) {
           await this.#commit(round);
           round = newRound();
           await this.#noteAttempt(record);
         }
-        if (isOver || !(await this.#attempt(record, round))) {
+        if (mustStop || !(await this.#attempt(record, round))) {
           stopped.add(record.partition);
           this.#consumer.seek(record, record.offset);
         }

@@ -1,4 +1,4 @@
-// Decides how many jobs a worker fetches beyond those that it can start: as many as it finishes in a few milliseconds. Short jobs then need no
+// Decides how many jobs a worker fetches in addition to its concurrency: as many as it finishes in a few milliseconds. Short jobs then need no
 // round trip each, while long jobs are left for idle workers, and urgent ones do not wait behind a buffer.
 
 /** The work that is fetched ahead, in ms. */

@@ -138,15 +138,15 @@ export class ShareFetcher<K, V> {
     // An aborted request could leave records locked that the broker has just sent.
     const { clock, settings } = this.#options;
     await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_ANSWER_MS);
-    for (const delivery of [...this.#deliveries]) this.#giveBack(delivery);
+    for (const delivery of [...this.#deliveries]) this.#release(delivery);
   }
 
   #releaseStale(delivery: Delivery<K, V>): void {
     this.#options.prefetch?.reset();
-    this.#giveBack(delivery);
+    this.#release(delivery);
   }
 
-  #giveBack(delivery: Delivery<K, V>): void {
+  #release(delivery: Delivery<K, V>): void {
     this.#deliveries.delete(delivery);
     for (const records of delivery.takeRest()) void this.#options.acknowledger.send(records, 'release');
   }
@@ -285,7 +285,7 @@ export class ShareFetcher<K, V> {
         }),
     );
     for (const delivery of deliveries) {
-      if (this.#isSurplus(delivery)) this.#giveBack(delivery);
+      if (this.#isSurplus(delivery)) this.#release(delivery);
       else {
         this.#deliveries.add(delivery);
         this.#timer.setAt(delivery.staleAtMs);

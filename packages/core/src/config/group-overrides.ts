@@ -106,7 +106,7 @@ export const groupOnlySpecs = {
   [PAUSED_CONFIG]: boolean(false, {
     ...ofGroup,
     own: true,
-    doc: 'Whether the members of a share group get no records. They can still acknowledge and renew those that they have. A request that sets it returns when all brokers have applied it.',
+    doc: 'Stops deliveries to the members of a share group. They can still acknowledge and renew their locked records. A request that sets it returns when all brokers have applied it.',
   }),
   [RATE_LIMIT_MAX_CONFIG]: long(NO_LIMIT, {
     ...ofGroup,

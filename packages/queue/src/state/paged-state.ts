@@ -22,7 +22,7 @@ export function* allBatches(state: PagedState, firstOffset = state.startOffset):
 export interface PageChanges {
   /** By first offset. Undefined: the page is removed. */
   readonly pages: ReadonlyMap<number, StatePage | undefined>;
-  /** Those that were not moved. */
+  /** The batches that stay outside the pages. */
   readonly batches: readonly StateBatch[];
 }
 

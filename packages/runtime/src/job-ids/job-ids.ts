@@ -61,7 +61,7 @@ export const CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer adds a 
 interface Leadership {
   readonly pauses: Pauses;
   readonly state: JobIdState;
-  /** The IDs of each claim. Those that it has lost are removed. */
+  /** The IDs of each claim. An ID is removed when another claim wins it. */
   readonly claims: Set<Set<string>>;
   jobs: PartitionJobs | undefined;
 }

@@ -112,7 +112,7 @@ describe('a handler that does not return', () => {
 
 describe('the attempts at a record of a topic', () => {
   it(
-    'include those that crash the process, and the other records are written once',
+    'include crashes of the process, and the other records are written once',
     story(async (scene, tidemark) => {
       await scene.admin.createTopic({ name: 'invoices' });
       for (const order of ['a', 'crashes', 'b']) await tidemark.topic('orders').send(order);
