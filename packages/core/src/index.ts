@@ -54,6 +54,7 @@ export * from './coordinator/partition-for.ts';
 export * from './coordinator/shard.ts';
 export * from './coordinator/timeline.ts';
 export * from './coordinator/write-errors.ts';
+export * from './buffer-pool.ts';
 export * from './errors.ts';
 export * from './expiration-header.ts';
 export * from './field-codec.ts';
