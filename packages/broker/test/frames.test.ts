@@ -1,4 +1,5 @@
 // Messages between nodes as bytes on a connection: what the queue writes, the reader returns, however the data is split.
+import { BufferPool, releaseBytes, retainBytes } from '@tidemark/core';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { FrameQueue } from '../src/network/frame-queue.ts';
@@ -20,7 +21,11 @@ function collect(): Collected {
     heldBytes: 0,
     reader: new FrameReader({
       maxBytes: MAX_BYTES,
-      onMessage: (payload) => collected.messages.push(payload),
+      buffers: new BufferPool({ poison: true }),
+      onMessage: (payload) => {
+        retainBytes(payload);
+        collected.messages.push(payload);
+      },
       onHeld: (bytes) => (collected.heldBytes += bytes),
       onTooLong: (bytes) => collected.tooLong.push(bytes),
     }),
@@ -67,8 +72,9 @@ describe('messages on a connection between nodes', () => {
           const { reader, messages } = collect();
           let rest: Buffer = Buffer.concat(wire);
           for (const cut of [...cuts, Infinity]) {
-            // As from a socket, every chunk has its own memory.
-            reader.read(Buffer.from(new Uint8Array(rest.subarray(0, cut)).buffer));
+            reader.read(rest.subarray(0, cut));
+            // A socket reuses its buffer.
+            rest.subarray(0, cut).fill(0);
             rest = rest.subarray(cut);
           }
           expect(messages.length).to.equal(expected.length);
@@ -79,22 +85,16 @@ describe('messages on a connection between nodes', () => {
     );
   });
 
-  it('are not copied if they are whole, unless they are a small part of their chunk', () => {
-    const { reader, messages } = collect();
-    const chunk = Buffer.from(new Uint8Array(framed(Buffer.alloc(50_000, 1), Buffer.alloc(100, 2))).buffer);
-    reader.read(chunk);
-    expect(messages[0]!.buffer).to.equal(chunk.buffer);
-    expect(messages[1]!.buffer).to.not.equal(chunk.buffer);
-  });
-
-  it('are copied into their own buffer if they are split', () => {
+  it('are read into their own buffer if they are split, which counts until they are complete', () => {
     const collected = collect();
     const wire = framed(Buffer.alloc(100_000, 1));
     collected.reader.read(wire.subarray(0, 60_004));
-    expect(collected.heldBytes).to.equal(60_000);
-    collected.reader.read(wire.subarray(60_004));
+    expect(collected.heldBytes).to.equal(100_000);
+    const target = collected.reader.target!;
+    collected.reader.read(Buffer.from(target.buffer, target.byteOffset, wire.copy(target, 0, 60_004)));
     expect(collected.heldBytes).to.equal(0);
-    expect(collected.messages[0]!.buffer.byteLength).to.equal(100_000);
+    expect(collected.messages[0]!.buffer).to.equal(target.buffer);
+    expect(collected.messages[0]!.equals(wire.subarray(4))).to.equal(true);
   });
 
   it('above the limit end the connection before memory is allocated', () => {
@@ -110,6 +110,7 @@ describe('messages on a connection between nodes', () => {
     const received: Buffer[] = [];
     const reader: FrameReader = new FrameReader({
       maxBytes: MAX_BYTES,
+      buffers: new BufferPool(),
       onHeld: () => undefined,
       onTooLong: () => undefined,
       onMessage: (payload) => {
@@ -133,6 +134,20 @@ describe('the queue to a node', () => {
     expect(parts.map(({ length }) => length)).to.deep.equal([50 * 104 + 4, 10_000, 104]);
     expect(parts[1]).to.equal(large);
     expect(queue.isEmpty).to.equal(true);
+  });
+
+  it('retains pooled parts until they are written, and for ever if their connection ends during the write', () => {
+    for (const end of ['written', 'clear'] as const) {
+      const pool = new BufferPool();
+      const queue = new FrameQueue();
+      const part = pool.acquire(10_000);
+      queue.add([part], true);
+      releaseBytes(part);
+      queue.take();
+      expect(pool.usedCount).to.equal(1);
+      queue[end]();
+      expect([pool.usedCount, pool.idleBytes > 0]).to.deep.equal([0, end === 'written']);
+    }
   });
 
   it('does not change parts that are still being written', () => {

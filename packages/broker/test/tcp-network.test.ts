@@ -381,7 +381,7 @@ describe('a connection to a node is rejected', () => {
     small.write(Buffer.concat([helloFrom(3, 1), lengthOf(600_000), Buffer.alloc(500_000)]));
     await large;
     expect(three.rejected[0]).to.contain('no memory for more messages');
-    await until(() => received.usedBytes === 500_000);
+    await until(() => received.usedBytes === 600_000);
     small.destroy();
     await until(() => received.usedBytes === 0);
   });

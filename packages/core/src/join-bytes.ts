@@ -1,3 +1,5 @@
+import { SLAB_BYTES } from './buffer-pool.ts';
+
 /** Joins `parts`, which have `sizeBytes` in total. A single part is returned without a copy. */
 export function joinBytes(parts: readonly Uint8Array[], sizeBytes: number): Uint8Array {
   if (parts.length === 1) return parts[0]!;
@@ -17,7 +19,7 @@ export function sizeOfParts(parts: readonly Uint8Array[]): number {
   return sizeBytes;
 }
 
-/** A view keeps its whole buffer in memory. If it is less than a quarter of that, it should be copied before it is kept. */
+/** A view keeps its whole buffer in memory. If it is less than a quarter of a buffer above `SLAB_BYTES`, it should be copied before it is kept. */
 export function isSparseView({ length, buffer }: Uint8Array): boolean {
-  return length * 4 < buffer.byteLength;
+  return buffer.byteLength > Math.max(length * 4, SLAB_BYTES);
 }

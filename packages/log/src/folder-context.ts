@@ -2,7 +2,15 @@
 // offline once and permanently, and all partitions and the owner are notified. Errors that do not come from the disk are bugs and are
 // rethrown.
 
-import { DiskError, failure, TidemarkError, type Clock, type Disk, type Failure } from '@tidemark/core';
+import {
+  BufferPool,
+  type Clock,
+  type Disk,
+  DiskError,
+  type Failure,
+  failure,
+  TidemarkError,
+} from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import { isDiskFull, storageError } from './disk/disk-failure.ts';
 import type { LogContext, WriteLimits } from './log-context.ts';
@@ -20,6 +28,8 @@ const MAX_IDLE_FILES = 256;
 export interface FolderSettings {
   /** Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the batch. */
   readonly codecs?: Codecs | undefined;
+  /** For reads and for the tail cache. Default: a pool of its own. */
+  readonly buffers?: BufferPool | undefined;
   /** Memory for recently appended batches of all partitions, in bytes. Default: 64 MiB. 0 disables the cache. */
   readonly tailBytes?: number | undefined;
   /** Size at which a gathered write is closed, in bytes. Default: 8 MiB. */
@@ -57,6 +67,7 @@ export class FolderContext implements LogContext {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly codecs: Codecs | undefined;
+  readonly buffers: BufferPool;
   readonly files: OpenFiles;
   readonly indexes: SegmentIndexCache;
   readonly searchIndexes: SearchIndexCache;
@@ -85,7 +96,8 @@ export class FolderContext implements LogContext {
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
-    this.tailBudget = new TailBudget(settings.tailBytes ?? 64 * MIB);
+    this.buffers = settings.buffers ?? new BufferPool();
+    this.tailBudget = new TailBudget(settings.tailBytes ?? 64 * MIB, this.buffers);
     this.limits = {
       maxWriteBytes: settings.maxWriteBytes ?? 8 * MIB,
       maxPartitionPendingBytes: settings.maxPartitionPendingBytes ?? 32 * MIB,

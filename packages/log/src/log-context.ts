@@ -2,7 +2,7 @@
 // single writer. logStart <= flushed <= written <= next, where written is the log end offset for readers and next is the offset of the next
 // append.
 
-import { type Clock, type Disk, failure, type Failure } from '@tidemark/core';
+import { type BufferPool, type Clock, type Disk, type Failure, failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { LogConfig } from './log-config.ts';
 import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
@@ -41,6 +41,7 @@ export interface LogContext {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly codecs: Codecs | undefined;
+  readonly buffers: BufferPool;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;

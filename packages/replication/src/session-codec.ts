@@ -134,7 +134,12 @@ const answer: FieldCodec<SlotAnswer> = {
       case 5:
         return { type: 'refused', ...refusedCodec.read(reader) };
       case 6:
-        return { type: 'outOfRange', ...outOfRangeCodec.read(reader), producers: byteString.read(reader) };
+        // A copy, because the message is only borrowed.
+        return {
+          type: 'outOfRange',
+          ...outOfRangeCodec.read(reader),
+          producers: new Uint8Array(byteString.read(reader)),
+        };
       default:
         throw new MalformedRecord('has a response of an unknown kind');
     }

@@ -5,9 +5,10 @@
 // entry is replaced, so the result of that read is discarded. Every push carries the position id that it belongs to.
 
 import {
+  type BufferLease,
   type Clock,
-  failure,
   type Failure,
+  failure,
   isFailure,
   type IsolationLevel,
   type LeaderEpoch,
@@ -195,16 +196,17 @@ export class FetchSession {
 
   /**
    * The next push: at least one outcome with data or an error. Its bytes stay reserved in the response budget until the caller gives them
-   * back. `undefined` after `close`.
+   * back. `lease`: see `FetchRequest`. `undefined` after `close`.
    */
-  async next(): Promise<readonly SessionPush[] | undefined> {
+  async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
     for (;;) {
       if (this.#closed) return undefined;
       if (this.#refused.length > 0) return this.#refused.splice(0);
       if (this.#mayPush()) {
-        const pushes = await this.#collect();
+        const pushes = await this.#collect(lease);
         if (pushes === undefined) await this.#pauses.wait(NO_MEMORY_PAUSE_MS);
         else if (pushes.length > 0) return pushes;
+        lease?.clear();
         continue;
       }
       await new Promise<void>((resolve) => {
@@ -245,7 +247,7 @@ export class FetchSession {
   }
 
   /** Returns undefined if the memory queue is full. The ready entries then stay ready. */
-  async #collect(): Promise<readonly SessionPush[] | undefined> {
+  async #collect(lease: BufferLease | undefined): Promise<readonly SessionPush[] | undefined> {
     const taken = Math.min(this.#limits.maxBytes, this.#credit);
     if (!(await this.#responses.take(taken))) return undefined;
     this.#held?.cancel();
@@ -270,6 +272,7 @@ export class FetchSession {
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: bytes === 0,
+        lease,
       };
       let outcome = await readPartition(entry.partition, range);
       if (isBeyondEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);

@@ -109,6 +109,7 @@ export class FetchPath {
     const since = readableBytes(partitions, isolationLevel) - seen;
     const isDisturbed = disturbances(partitions) !== seenDisturbances;
     this.#responses.giveBack(sizeOf(first));
+    request.lease?.clear();
     if (since < missing && !isDisturbed) {
       const waiting = this.#purgatory.wait(partitions, missing - since, request.maxWaitMs, isolationLevel);
       onWait(() => waiting.cancel());
@@ -143,7 +144,7 @@ export class FetchPath {
   /** The outcomes keep the order of the request. */
   async #read(
     { found, missing, maxBytes: taken }: Targets,
-    { isolationLevel, maxBytes }: FetchRequest,
+    { isolationLevel, maxBytes, lease }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
     if (!(await this.#responses.take(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
@@ -161,6 +162,7 @@ export class FetchPath {
         isolationLevel,
         maxBytes: Math.min(request.maxBytes, left),
         atLeastOne: isFirst,
+        lease,
       };
       const reading = readPartition(partition, range);
       let outcome = reading instanceof Promise ? await reading : reading;

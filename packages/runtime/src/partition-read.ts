@@ -1,13 +1,14 @@
 // Reads one partition below its high watermark, or below its last stable offset for readers of committed data. Used by both long polls and streaming fetches.
 
 import {
-  failure,
-  partitionName,
-  TidemarkError,
+  type BufferLease,
   type Failure,
+  failure,
   type IsolationLevel,
   type LeaderEpoch,
   type Offset,
+  partitionName,
+  TidemarkError,
 } from '@tidemark/core';
 import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/log';
 import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
@@ -24,6 +25,8 @@ export interface ReadRange {
   readonly maxBytes: number;
   /** Return at least one batch, even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
+  /** See `ReadOptions`. */
+  readonly lease?: BufferLease | undefined;
 }
 
 export function fetchFailure(named: PartitionAddress, failed: Failure, partition?: Partition): FetchOutcome {
@@ -84,7 +87,12 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     nextOffset: range.offset,
   };
   if (range.offset >= endOffset || (range.maxBytes <= 0 && !range.atLeastOne)) return empty;
-  const options = { maxBytes: range.maxBytes, upTo: endOffset, atLeastOne: range.atLeastOne };
+  const options = {
+    maxBytes: range.maxBytes,
+    upTo: endOffset,
+    atLeastOne: range.atLeastOne,
+    lease: range.lease,
+  };
   const answer = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
@@ -157,7 +165,8 @@ export async function afterEmptyBatches(
 ): Promise<FetchOutcome> {
   let outcome = read;
   while (isWithoutRecords(outcome)) {
-    const next = await readPartition(partition, { ...range, offset: outcome.nextOffset });
+    // A lease would keep all the skipped batches in memory.
+    const next = await readPartition(partition, { ...range, offset: outcome.nextOffset, lease: undefined });
     if (next.parts.length === 0) break;
     outcome = next;
   }

@@ -1,7 +1,7 @@
 // Splits one Network into channels by the first byte of each payload, so that Raft messages, requests and responses share connections.
 // Contract: empty payloads and payloads for channels without a receiver are dropped and counted. Everything else behaves like the Network.
 
-import { invariant, type Network, type NetworkMessage, type NodeId } from '@tidemark/core';
+import { invariant, type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
 
 /** Channel numbers. Nodes drop messages of unknown channels, so never reuse a number. */
 export const peerChannels = {
@@ -26,7 +26,10 @@ export interface PeerChannel {
   sendPrefixed(to: NodeId, message: Uint8Array): boolean;
   /** Like `Network.sendBulk`. The caller leaves the first byte free, as for `sendPrefixed`. */
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
-  /** Sets the only receiver of this channel. Payloads are views of the Network's messages without the channel byte. */
+  /**
+   * Sets the only receiver of this channel. Payloads are views of the Network's messages without the channel byte. Those of the
+   * `replica` channel are borrowed, all others may be kept.
+   */
   onMessage(receiver: (message: NetworkMessage) => void): void;
 }
 
@@ -63,6 +66,7 @@ export class PeerRouter {
 
   #route({ from, payload }: NetworkMessage): void {
     const receiver = payload.length === 0 ? undefined : this.#channels.get(payload[0]!)?.receiver;
+    if (payload[0] !== peerChannels.replica) unpoolBytes(payload);
     if (receiver === undefined) this.#dropped += 1;
     else receiver({ from, payload: payload.subarray(1) });
   }

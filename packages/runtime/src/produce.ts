@@ -50,7 +50,7 @@ export interface ProduceLimits {
 export interface Production {
   /** One outcome per partition, in request order. Resolves when `acks` is satisfied or has failed. */
   readonly outcomes: Promise<readonly ProduceOutcome[]>;
-  /** Resolves when the log no longer needs the request's bytes. Never rejects. */
+  /** Resolves when the request's bytes are no longer needed. The caller keeps them valid until then. Never rejects. */
   readonly released: Promise<void>;
 }
 

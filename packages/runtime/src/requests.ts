@@ -2,6 +2,7 @@
 
 import type {
   BrokerId,
+  BufferLease,
   Failure,
   IsolationLevel,
   LeaderEpoch,
@@ -104,6 +105,8 @@ export interface FetchRequest {
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
   readonly partitions: readonly FetchPartition[];
+  /** Only for this fetch. The batches of the response are valid until it is released. Without one they stay valid. */
+  readonly lease?: BufferLease | undefined;
 }
 
 export interface FetchOutcome extends PartitionAddress {

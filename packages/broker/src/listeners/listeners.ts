@@ -6,13 +6,14 @@ import { hostname } from 'node:os';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
+  type BrokerConfig,
   brokerListeners,
+  BufferPool,
+  type Clock,
   configuredName,
   hostAndPort,
-  listenerConfig,
-  type BrokerConfig,
-  type Clock,
   type Listener,
+  listenerConfig,
 } from '@tidemark/core';
 import {
   type ConnectionAcceptorOptions,
@@ -88,7 +89,8 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
 export function receiveMemories(config: BrokerConfig): ReceiveMemories {
   const limitBytes = config.get('queued.max.request.bytes');
   const peerBytes = Math.max(limitBytes, largestPeerMessageBytes(config));
-  return { CLIENT: new ReceiveMemory(limitBytes), PEER: new ReceiveMemory(peerBytes) };
+  const buffers = new BufferPool();
+  return { CLIENT: new ReceiveMemory(limitBytes, buffers), PEER: new ReceiveMemory(peerBytes, buffers) };
 }
 
 function bindFailure(listener: Listener, cause: unknown): StartupError {

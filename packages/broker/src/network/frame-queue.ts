@@ -2,7 +2,7 @@
 // into a block together with their lengths, which is cheaper than writing them separately. Large ones are kept as they are, unless the
 // sender may reuse its buffer.
 
-import { sizeOfParts } from '@tidemark/core';
+import { releaseBytes, retainBytes, sizeOfParts, unpoolBytes } from '@tidemark/core';
 import { LENGTH_BYTES } from './frame-reader.ts';
 
 const BLOCK_BYTES = 32 * 1024;
@@ -12,6 +12,9 @@ const NO_BLOCK = Buffer.alloc(0);
 
 export class FrameQueue {
   #parts: Uint8Array[] = [];
+  /** The large parts that wait, and those that are being written. */
+  #retained: Uint8Array[] = [];
+  #writing: Uint8Array[] = [];
   /** Small messages are added to this block at `#at`. Everything before `#from` belongs to a part. */
   #block = NO_BLOCK;
   #from = 0;
@@ -21,7 +24,7 @@ export class FrameQueue {
     return this.#parts.length === 0 && this.#at === this.#from;
   }
 
-  /** Adds the message that consists of `parts`. If `isOwned`, they never change from now on. */
+  /** Adds the message that consists of `parts`. If `isOwned`, they do not change while they are retained. */
   add(parts: readonly Uint8Array[], isOwned: boolean): void {
     this.#need(LENGTH_BYTES);
     this.#at = this.#block.writeUInt32BE(sizeOfParts(parts), this.#at);
@@ -29,6 +32,7 @@ export class FrameQueue {
       if (isOwned && part.length > SMALL_BYTES) {
         this.#cut();
         this.#parts.push(part);
+        if (retainBytes(part)) this.#retained.push(part);
       } else {
         this.#need(part.length);
         this.#block.set(part, this.#at);
@@ -42,11 +46,15 @@ export class FrameQueue {
     this.#cut();
     const parts = this.#parts;
     this.#parts = [];
+    this.#writing = this.#retained;
+    this.#retained = [];
     return parts;
   }
 
   /** Called when the parts from the last `take` have been written. */
   written(): void {
+    for (const part of this.#writing) releaseBytes(part);
+    this.#writing = [];
     if (!this.isEmpty) return;
     // A block for a large message is not kept.
     if (this.#block.length > BLOCK_BYTES) this.clear();
@@ -56,7 +64,9 @@ export class FrameQueue {
 
   clear(): void {
     this.#parts = [];
-    // The old block may still be in use by a write.
+    // These parts and the old block may still be in use by a write.
+    for (const part of this.#writing) unpoolBytes(part);
+    for (const part of [...this.#writing.splice(0), ...this.#retained.splice(0)]) releaseBytes(part);
     this.#block = NO_BLOCK;
     this.#from = 0;
     this.#at = 0;

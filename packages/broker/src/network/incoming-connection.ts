@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net';
 import type { Clock, NodeId, Timer } from '@tidemark/core';
-import { plainAddress, type Received, type ReceiveMemory } from '@tidemark/rpc';
+import { plainAddress, readSocket, type Received, type ReceiveMemory } from '@tidemark/rpc';
 import { FrameReader } from './frame-reader.ts';
 import { ANY_NODE, encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
@@ -49,7 +49,7 @@ export class IncomingConnection implements Received {
     this.#deadline = clock.setTimer(HELLO_TIMEOUT_MS, () =>
       this.#refuse(`it did not complete the handshake within ${HELLO_TIMEOUT_MS} ms`),
     );
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('data', (chunk: Buffer) => this.#greet(chunk));
     socket.once('close', () => this.close());
     // 'close' follows. A broken connection is not an error of this node.
     socket.on('error', () => undefined);
@@ -74,14 +74,6 @@ export class IncomingConnection implements Received {
     if (this.#isOver) return;
     this.#options.onRefused(this.address, reason);
     this.close();
-  }
-
-  #receive(chunk: Buffer): void {
-    if (this.#frames === undefined) this.#greet(chunk);
-    else {
-      this.#heartbeat?.heard();
-      this.#frames.read(chunk);
-    }
   }
 
   #greet(chunk: Buffer): void {
@@ -115,8 +107,17 @@ export class IncomingConnection implements Received {
       beat: () => socket.write(beat),
       onSilent: () => this.close(),
     });
-    this.#frames = this.#reader(hello.from);
-    this.#frames.read(chunk, taken);
+    const frames = this.#reader(hello.from);
+    this.#frames = frames;
+    socket.removeAllListeners('data');
+    readSocket(socket, {
+      target: () => frames.target,
+      receive: (next) => {
+        this.#heartbeat?.heard();
+        frames.read(next);
+      },
+    });
+    frames.read(chunk, taken);
   }
 
   #handOver(chunk: Buffer, onCalls: (socket: Socket) => void): void {
@@ -134,6 +135,7 @@ export class IncomingConnection implements Received {
     const { maxMessageBytes, received, onMessage } = this.#options;
     return new FrameReader({
       maxBytes: maxMessageBytes,
+      buffers: received.buffers,
       onMessage: (payload) => onMessage(from, payload),
       onHeld: (bytes) => received.change(this, bytes),
       onTooLong: (bytes) =>

@@ -2,7 +2,7 @@
 // could kill a container under load without any message in the log.
 
 import { getHeapStatistics } from 'node:v8';
-import type { BrokerConfig } from '@tidemark/core';
+import { type BrokerConfig, MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultCoordinatorLimits, defaultPeerRequestLimits } from '@tidemark/runtime';
 import type { Logger } from 'pino';
 import { MAX_PAGES } from '../listeners/http-listener.ts';
@@ -27,6 +27,7 @@ export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<R
   return {
     'the heap (--max-old-space-size)': heapBytes,
     'log.tail.bytes': config.get('log.tail.bytes'),
+    'buffers kept for reuse': MAX_IDLE_BUFFER_BYTES,
     'log.index.cache.bytes': config.get('log.index.cache.bytes'),
     'log.search.cache.bytes': config.get('log.search.cache.bytes'),
     // Requests being received, waiting, and being written.

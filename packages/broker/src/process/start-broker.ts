@@ -126,6 +126,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const node = await openNode(
       {
         ...{ clock, prng, log, failure, codecs: nodeCodecs() },
+        buffers: listeners.received.CLIENT.buffers,
         ...storagePorts(options, folder, storage),
         openNetwork: (peers) => {
           network = openPeerNetwork(

@@ -13,6 +13,7 @@ export type Lane = 'control' | 'bulk';
 
 export interface NetworkMessage {
   readonly from: NodeId;
+  /** Borrowed, and possibly from a `BufferPool`. */
   readonly payload: Uint8Array;
 }
 
@@ -24,7 +25,7 @@ export interface Network {
    * immediately (unknown peer, or the lane's queue for the peer would exceed its limit). The sender may reuse its buffer immediately.
    */
   send(to: NodeId, payload: Uint8Array): boolean;
-  /** Like `send` in the `bulk` lane, for a message that consists of these parts. The sender must not change them afterwards. */
+  /** Like `send` in the `bulk` lane, for a message that consists of these parts. The sender must not change them afterwards, but may release them. */
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */
   onMessage(receiver: (message: NetworkMessage) => void): void;

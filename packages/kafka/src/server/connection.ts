@@ -13,7 +13,7 @@ import {
   type OnDenied,
   type StreamHandler,
 } from '@tidemark/api';
-import { TidemarkError } from '@tidemark/core';
+import { releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
@@ -137,12 +137,15 @@ export class Connection implements Received {
     this.#options = options;
     this.#stream = options.stream;
     this.address = options.caller.host;
-    this.#frames = new Frames(options.maxRequestBytes);
+    this.#frames = new Frames(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
-    this.#stream.onData((chunk) => {
-      this.#frames.add(chunk);
-      this.#proceed();
-    });
+    this.#stream.onData(
+      (chunk) => {
+        this.#frames.add(chunk);
+        this.#proceed();
+      },
+      () => this.#frames.target,
+    );
     this.#stream.onClose(() => this.#over());
   }
 
@@ -214,7 +217,7 @@ export class Connection implements Received {
         const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
         if (bytes === undefined) break;
         if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) this.#awaitTurn();
-        else this.#take(this.#frames.next()!);
+        else this.#takeNext();
         isLargeNext = false;
       }
     } catch (thrown) {
@@ -240,10 +243,20 @@ export class Connection implements Received {
     this.#options.received.change(this, change);
   }
 
+  #takeNext(): void {
+    const message = this.#frames.next()!;
+    try {
+      this.#take(message);
+    } finally {
+      releaseBytes(message);
+    }
+  }
+
   #take(message: Buffer): void {
     this.#activeAtMs = this.#options.context.clock.monotonicMs();
     const { sasl } = this.#options;
     if (sasl?.expectsBareMessage === true) {
+      unpoolBytes(message);
       void this.#authenticate(sasl, message);
       return;
     }
@@ -278,6 +291,8 @@ export class Connection implements Received {
       this.#answer(this.#busySlot(), handler, header, refused);
     } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {
+      // Handlers may keep the fields that are bytes. A fetch has none.
+      if (header.apiKey !== fetch.key) unpoolBytes(message);
       this.#decodedBytes = Math.max(0, message.length - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR;
       void this.#handle(header, handler, request);
     }
@@ -417,7 +432,7 @@ export class Connection implements Received {
         if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) {
           this.#options.turns.wait(() => this.#takeRest(true));
         } else {
-          this.#take(this.#frames.next()!);
+          this.#takeNext();
           this.#options.context.clock.setTimer(0, () => this.#takeRest(false));
         }
         return;
@@ -429,6 +444,7 @@ export class Connection implements Received {
   }
 
   #end(): void {
+    this.#frames.clear();
     this.#hold();
     this.#producer?.close();
     const { context, shareSessions } = this.#options;

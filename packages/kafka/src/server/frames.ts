@@ -1,5 +1,7 @@
 // Splits the received bytes of a connection into messages. Each starts with its length in 32 bits.
 
+import { BufferPool, releaseBytes } from '@tidemark/core';
+import { FrameAssembler } from '@tidemark/rpc';
 import { WireError } from '../wire/reader.ts';
 
 const LENGTH_BYTES = 4;
@@ -14,74 +16,90 @@ export interface FrameLimit {
 
 export class Frames {
   readonly #limit: FrameLimit;
-  #chunks: Buffer[] = [];
-  #bytes = 0;
-  /** Length of the message that is being received. */
-  #expected: number | undefined;
+  readonly #buffers: BufferPool;
+  /** The length of the next message, and how many of its bytes have arrived. */
+  #length = 0;
+  #lengthBytes = 0;
+  #message: FrameAssembler | undefined;
+  /** Copies of the chunks behind the next message. They are split only when it is their turn. */
+  readonly #backlog: Uint8Array[] = [];
+  #backlogBytes = 0;
 
   /** Longer messages are rejected before they are received. */
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, buffers = new BufferPool()) {
     this.#limit = { bytes: maxBytes, setting: 'socket.request.max.bytes' };
+    this.#buffers = buffers;
   }
 
-  add(chunk: Buffer): void {
-    this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
+  /** Does not keep `chunk`. */
+  add(chunk: Uint8Array): void {
+    const at = this.#backlog.length === 0 ? this.#assemble(chunk) : 0;
+    if (at === chunk.length) return;
+    this.#backlog.push(this.#buffers.copy(chunk.subarray(at)));
+    this.#backlogBytes += chunk.length - at;
+  }
+
+  /** See `ChunkReceiver.target`. */
+  get target(): Uint8Array | undefined {
+    return this.#message?.target;
   }
 
   clear(): void {
-    this.#chunks = [];
-    this.#bytes = 0;
-    this.#expected = undefined;
+    this.#message?.discard();
+    this.#message = undefined;
+    this.#lengthBytes = 0;
+    for (const chunk of this.#backlog.splice(0)) releaseBytes(chunk);
+    this.#backlogBytes = 0;
   }
 
   /** Memory of everything that has been received but not returned by `next`, in bytes. Announced lengths do not count. */
   get heldBytes(): number {
-    return this.#bytes + CHUNK_OVERHEAD_BYTES * this.#chunks.length;
+    return (
+      (this.#message?.allocatedBytes ?? 0) + this.#backlogBytes + CHUNK_OVERHEAD_BYTES * this.#backlog.length
+    );
   }
 
   /**
    * Returns the length of the next message in bytes, or undefined if it is not complete. Throws `WireError` if it is longer than `limit`, which
-   * replaces the usual one.
+   * can lower the usual one.
    */
   nextBytes(limit = this.#limit): number | undefined {
-    if (this.#expected === undefined) {
-      if (this.#bytes < LENGTH_BYTES) return undefined;
-      const length = this.#take(LENGTH_BYTES).readInt32BE(0);
-      if (length < 0 || length > limit.bytes) {
-        throw new WireError(`a request has ${length} bytes, and ${limit.setting} is ${limit.bytes}`);
-      }
-      this.#expected = length;
+    if (this.#lengthBytes < LENGTH_BYTES) return undefined;
+    if (this.#message === undefined || this.#length > limit.bytes) {
+      const { setting, bytes } = limit.bytes < this.#limit.bytes ? limit : this.#limit;
+      throw new WireError(`a request has ${this.#length} bytes, and ${setting} is ${bytes}`);
     }
-    return this.#bytes < this.#expected ? undefined : this.#expected;
+    return this.#message.isComplete ? this.#length : undefined;
   }
 
-  /** Returns the next complete message, or undefined. A message in a single chunk is not copied. Throws `WireError`. */
+  /** Returns the next complete message with one reference, or undefined. Throws `WireError`. */
   next(): Buffer | undefined {
-    const length = this.nextBytes();
-    if (length === undefined) return undefined;
-    this.#expected = undefined;
-    return this.#take(length);
+    if (this.nextBytes() === undefined) return undefined;
+    const message = this.#message!.finish();
+    this.#message = undefined;
+    this.#lengthBytes = 0;
+    while (this.#backlog.length > 0) {
+      const chunk = this.#backlog[0]!;
+      const at = this.#assemble(chunk);
+      this.#backlogBytes -= at;
+      if (at < chunk.length) {
+        this.#backlog[0] = chunk.subarray(at);
+        break;
+      }
+      releaseBytes(this.#backlog.shift()!);
+    }
+    return message;
   }
 
-  #take(length: number): Buffer {
-    this.#bytes -= length;
-    const first = this.#chunks[0] ?? Buffer.alloc(0);
-    if (first.length >= length) {
-      if (first.length === length) this.#chunks.shift();
-      else this.#chunks[0] = first.subarray(length);
-      return first.subarray(0, length);
-    }
-    const all = Buffer.allocUnsafe(length);
+  /** Returns how many bytes of the chunk belong to the next message. */
+  #assemble(chunk: Uint8Array): number {
     let at = 0;
-    while (at < length) {
-      const chunk = this.#chunks[0]!;
-      const part = Math.min(chunk.length, length - at);
-      chunk.copy(all, at, 0, part);
-      at += part;
-      if (part === chunk.length) this.#chunks.shift();
-      else this.#chunks[0] = chunk.subarray(part);
+    for (; this.#lengthBytes < LENGTH_BYTES; this.#lengthBytes++) {
+      if (at === chunk.length) return at;
+      this.#length = (this.#length << 8) | chunk[at++]!;
     }
-    return all;
+    if (this.#length < 0 || this.#length > this.#limit.bytes) return at;
+    this.#message ??= new FrameAssembler(this.#buffers, this.#length);
+    return at + this.#message.add(chunk, at);
   }
 }

@@ -1,10 +1,12 @@
 // A TCP or TLS socket as a `ByteStream`.
 
 import type { Socket } from 'node:net';
+import { type ChunkReceiver, readSocket } from '@tidemark/rpc';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 
 export class SocketStream implements ByteStream {
   readonly #socket: Socket;
+  #isPaused = false;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -12,19 +14,27 @@ export class SocketStream implements ByteStream {
     socket.on('error', () => undefined);
   }
 
-  onData(listener: (chunk: Buffer) => void): void {
-    this.#socket.on('data', listener);
+  onData(receive: ChunkReceiver['receive'], target?: ChunkReceiver['target']): void {
+    readSocket(this.#socket, {
+      target,
+      receive: (chunk) => {
+        if (this.#isPaused) this.#socket.pause();
+        receive(chunk);
+      },
+    });
   }
 
   onClose(listener: () => void): void {
     this.#socket.once('close', listener);
   }
 
+  /** Takes effect with the next chunk, because a socket that is not read does not notice that its client has disconnected. */
   pause(): void {
-    this.#socket.pause();
+    this.#isPaused = true;
   }
 
   resume(): void {
+    this.#isPaused = false;
     if (this.#socket.isPaused()) this.#socket.resume();
   }
 

@@ -46,10 +46,12 @@ export interface AppendOptions {
    */
   readonly origin: 'leader' | 'follower';
   /**
-   * True: the caller never uses the bytes again, so the tail cache can keep them. False: the caller must not modify them before `written`
+   * True: the caller never changes the bytes again, so the tail cache can retain them. False: the caller must not modify them before `written`
    * settles, and the tail cache copies them.
    */
   readonly handOver?: boolean | undefined;
+  /** True: the batches are not expected to be read soon, so the tail cache does not keep them. */
+  readonly skipCache?: boolean | undefined;
   /** True: accept the append regardless of the pending bytes. For callers that have their own limits and cannot handle a rejection. */
   readonly isUrgent?: boolean | undefined;
   /** True: accept batches above `segment.bytes`. For records that the caller cannot split or reject any more. */
@@ -177,7 +179,13 @@ export class Appender {
     const endOffset = state.nextOffset;
     const isOwned = options.handOver === true;
     // Begin at the previous log end, so that the tail cache stays contiguous even if the batches leave a gap.
-    this.#queue.added(group, { bytes, baseOffset: endBefore, endOffset, isOwned });
+    this.#queue.added(group, {
+      bytes,
+      baseOffset: endBefore,
+      endOffset,
+      isOwned,
+      isCached: options.skipCache !== true,
+    });
     this.#context.pendingBytes += bytes.length;
     this.#admission.admitted();
     this.#onQueued();

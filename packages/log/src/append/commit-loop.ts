@@ -86,7 +86,8 @@ export class CommitLoop {
     const records = group.endOffset - state.writtenOffset;
     state.writtenOffset = group.endOffset;
     for (const append of group.appends) {
-      state.tail.add(append.bytes, append.baseOffset, append.endOffset, append.isOwned);
+      if (!append.isCached) state.tail.clear();
+      else state.tail.add(append.bytes, append.baseOffset, append.endOffset, append.isOwned);
     }
     this.#queue.settle();
     this.#context.pendingBytes -= group.sizeBytes;

@@ -2,6 +2,7 @@
 // Contract: the admission of appends bounds the size. Each group stores the log state before it, so that a failed write can revert this
 // group and all later ones.
 
+import { releaseBytes, retainBytes, unpoolBytes } from '@tidemark/core';
 import type { EpochEntry } from '../disk/checkpoint-file.ts';
 import type { LogState } from '../log-context.ts';
 import { deferred, type Deferred } from '../mutex.ts';
@@ -19,6 +20,7 @@ export interface QueuedAppend {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly isOwned: boolean;
+  readonly isCached: boolean;
 }
 
 /** The producer state at the base offset of a new segment. */
@@ -95,6 +97,7 @@ export class CommitQueue {
   }
 
   added(group: Group, append: QueuedAppend): void {
+    retainBytes(append.bytes);
     group.appends.push(append);
     group.endOffset = append.endOffset;
     group.sizeBytes += append.bytes.length;
@@ -109,6 +112,7 @@ export class CommitQueue {
 
   /** Called when the group in flight is written. */
   settle(): void {
+    for (const { bytes } of this.#inFlight?.appends ?? []) releaseBytes(bytes);
     this.#pendingBytes -= this.#inFlight?.sizeBytes ?? 0;
     this.#inFlight = undefined;
   }
@@ -117,6 +121,9 @@ export class CommitQueue {
   takeAll(): Group[] {
     const groups = this.#inFlight === undefined ? this.#groups : [this.#inFlight, ...this.#groups];
     const all = [...groups];
+    // The disk may still be reading the group in flight.
+    for (const { bytes } of this.#inFlight?.appends ?? []) unpoolBytes(bytes);
+    for (const { appends } of all) for (const { bytes } of appends) releaseBytes(bytes);
     this.#groups.length = 0;
     this.#inFlight = undefined;
     this.#pendingBytes = 0;

@@ -62,6 +62,12 @@ export class OffsetIndex {
     return entry < this.count ? this.positionAt(entry) : Infinity;
   }
 
+  /** The position of the last entry at or below `position`, or 0. */
+  floorPosition(position: number): number {
+    const entry = this.#floorBy((each) => this.positionAt(each) <= position);
+    return entry < 0 ? 0 : this.positionAt(entry);
+  }
+
   /** Removes the entries at or above `offset`. */
   truncateTo(offset: number): void {
     this.entries.count = this.countBelow(offset);
@@ -85,11 +91,15 @@ export class OffsetIndex {
   }
 
   #floor(offset: number): number {
+    return this.#floorBy((entry) => this.offsetAt(entry) <= offset);
+  }
+
+  #floorBy(isAtOrBelow: (entry: number) => boolean): number {
     let low = 0;
     let high = this.count - 1;
     while (low <= high) {
       const middle = (low + high) >>> 1;
-      if (this.offsetAt(middle) <= offset) low = middle + 1;
+      if (isAtOrBelow(middle)) low = middle + 1;
       else high = middle - 1;
     }
     return high;

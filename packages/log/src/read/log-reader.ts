@@ -3,7 +3,17 @@
 // or CRC of a batch on disk are invalid. The CRC does not cover the base offset, so that is compared with the index and the adjacent batches.
 // A read that fails in this way is repeated once. If it fails again, the log counts as damaged.
 
-import { DiskError, failure, type DiskFile, type Failure, type Offset } from '@tidemark/core';
+import {
+  type BufferLease,
+  DiskError,
+  type DiskFile,
+  type Failure,
+  failure,
+  isSparseView,
+  type Offset,
+  releaseBytes,
+  unpoolBytes,
+} from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -12,6 +22,7 @@ import {
   batchMagic,
   batchSizeBytes,
 } from '@tidemark/record';
+import type { OffsetIndex } from '../index/offset-index.ts';
 import { MAX_BATCH_BYTES } from '../log-config.ts';
 import { closedLog, type LogContext, type LogState } from '../log-context.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -24,6 +35,8 @@ export interface ReadOptions {
   readonly upTo: Offset;
   /** Return the first batch even if it is larger than `maxBytes` (KIP-74). */
   readonly atLeastOne: boolean;
+  /** The batches are valid until the lease is released. Without one they stay valid, and their buffers are not reused. */
+  readonly lease?: BufferLease | undefined;
 }
 
 export interface ReadBatches {
@@ -58,6 +71,7 @@ export class LogReader {
     if (offset >= limit) return answer([], 0, offset);
     if (offset >= tail.startOffset) {
       const range = tail.read(offset, limit, options.maxBytes, options.atLeastOne);
+      for (const part of range.parts) keep(part, options);
       return answer(range.parts, range.sizeBytes, range.nextOffset);
     }
     return this.#readDisk(offset, limit, options);
@@ -153,14 +167,17 @@ export class LogReader {
   ): Promise<ReadResult | 'passed'> {
     const { offsets } = await this.#context.indexes.load(segment, endOffset);
     const position = offsets.lookup(offset);
-    const lead = Math.min(offsets.positionAfter(offset) - position, MAX_LEAD_BYTES);
-    const held = await this.#context.files.hold(segment.path);
+    const lead = Math.min(offsets.positionAfter(offset), segment.sizeBytes) - position;
+    const maxBytes = Math.max(options.maxBytes, 0);
+    const { buffers, files } = this.#context;
+    const held = await files.hold(segment.path);
+    // The index leads to the previous batch. If that is large, its header is enough to skip it.
+    const want = lead > MAX_LEAD_BYTES ? 0 : this.#usefulBytes(segment, offsets, position, lead + maxBytes);
+    let bytes = buffers.acquire(Math.max(want, BATCH_HEADER_BYTES));
     try {
-      const want = Math.min(segment.sizeBytes - position, Math.max(options.maxBytes, 0) + lead);
       const walk = new BatchWalk(offset, limit, options, this.#context.verifyReads);
       walk.begin(segment.baseOffset, offsets.lastOffsetAtLookup(offset));
       let at = position;
-      let bytes = new Uint8Array(Math.max(want, BATCH_HEADER_BYTES));
       for (;;) {
         const filled = await readFully(held.file, bytes, at);
         const wanted = walk.over(bytes.subarray(0, filled));
@@ -172,8 +189,8 @@ export class LogReader {
         if (at + wanted > Math.min(segment.sizeBytes, fileEnd)) {
           return this.#corrupt(offset, `${segment.path} ends within the batch at byte ${at}`);
         }
-        const remaining = segment.sizeBytes - at;
-        bytes = new Uint8Array(Math.max(wanted, Math.min(remaining, Math.max(options.maxBytes, 0))));
+        releaseBytes(bytes);
+        bytes = buffers.acquire(Math.max(wanted, this.#usefulBytes(segment, offsets, at, maxBytes)));
         walk.at = 0;
       }
       if (walk.fault !== '' && walk.sizeBytes === 0) {
@@ -189,10 +206,29 @@ export class LogReader {
           `the batch before byte ${at + unconfirmed.end} of ${segment.path}: ${OVERLAPS}`,
         );
       }
-      return answer(walk.sizeBytes === 0 ? [] : [walk.batches], walk.sizeBytes, walk.nextOffset);
+      if (walk.sizeBytes === 0) return answer([], 0, walk.nextOffset);
+      let { batches } = walk;
+      if (isSparseView(batches)) {
+        batches = buffers.copy(batches);
+        releaseBytes(bytes);
+        bytes = batches;
+      }
+      keep(batches, options);
+      return answer([batches], walk.sizeBytes, walk.nextOffset);
     } finally {
+      releaseBytes(bytes);
       await held.release();
     }
+  }
+
+  /** How many of `maxBytes` from `position` on can belong to whole batches. A batch that begins long after an index entry has its own entry. */
+  #usefulBytes(segment: Segment, offsets: OffsetIndex, position: number, maxBytes: number): number {
+    if (position + maxBytes >= segment.sizeBytes) return segment.sizeBytes - position;
+    const lastIndexed = Math.max(position, offsets.floorPosition(position + maxBytes));
+    return Math.min(
+      maxBytes,
+      lastIndexed - position + Math.max(this.#state.config.indexIntervalBytes, MAX_LEAD_BYTES),
+    );
   }
 
   /** Whether the batch that ends at `position` claims offsets of the next batch or segment. */
@@ -208,6 +244,11 @@ export class LogReader {
     const { name } = this.#state;
     return failure('CORRUPT_MESSAGE', `Offset ${offset} of ${name} cannot be read from the disk: ${fault}.`);
   }
+}
+
+function keep(batches: Uint8Array, { lease }: ReadOptions): void {
+  if (lease === undefined) unpoolBytes(batches);
+  else lease.retain(batches);
 }
 
 function answer(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: number): ReadBatches {

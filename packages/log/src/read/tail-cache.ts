@@ -3,7 +3,7 @@
 // its whole buffer alive, so a buffer is charged completely, once, as long as the cache contains a view of it. A small view of a large
 // buffer is copied instead.
 
-import { isSparseView } from '@tidemark/core';
+import { type BufferPool, isSparseView, releaseBytes, retainBytes } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/record';
 
 /** Memory overhead per entry. */
@@ -25,13 +25,15 @@ const MAX_DEAD = 1024;
 /** The memory budget shared by the tail caches of one folder. 0 disables caching. */
 export class TailBudget {
   readonly limitBytes: number;
+  readonly pool: BufferPool;
   usedBytes = 0;
   readonly #buffers = new Map<ArrayBufferLike, number>();
   #queue: TailEntry[] = [];
   #head = 0;
   #live = 0;
 
-  constructor(limitBytes: number) {
+  constructor(limitBytes: number, pool: BufferPool) {
+    this.pool = pool;
     this.limitBytes = limitBytes;
   }
 
@@ -54,6 +56,7 @@ export class TailBudget {
 
   refund(entry: TailEntry): void {
     const { buffer } = entry.bytes;
+    releaseBytes(entry.bytes);
     entry.isLive = false;
     entry.bytes = NO_BYTES;
     this.#live -= 1;
@@ -96,8 +99,8 @@ export class TailCache {
       this.clear();
       return;
     }
-    // Not `slice`: on Node's Buffer it returns another view.
-    const kept = isOwned && !isSparseView(bytes) ? bytes : new Uint8Array(bytes);
+    const kept = isOwned && !isSparseView(bytes) ? bytes : this.#budget.pool.copy(bytes);
+    if (kept === bytes) retainBytes(bytes);
     const entry: TailEntry = { owner: this, baseOffset, endOffset, bytes: kept, isLive: true };
     this.#entries.push(entry);
     this.#budget.charge(entry);
@@ -134,7 +137,7 @@ export class TailCache {
 
   /**
    * Returns the batches from the one that contains `offset` on whose last offset is below `limit`. The caller must check that `offset` is
-   * not below `startOffset`.
+   * not below `startOffset`. The parts are borrowed.
    */
   read(offset: number, limit: number, maxBytes: number, atLeastOne: boolean): BatchRange {
     const parts: Uint8Array[] = [];

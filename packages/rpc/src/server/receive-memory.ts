@@ -3,6 +3,8 @@
 // connection, then the largest call. Clients with typical requests are therefore not affected. No call ever waits for memory, so that
 // incomplete messages cannot block each other.
 
+import { BufferPool } from '@tidemark/core';
+
 /** The memory of one call. `giveUp` ends the call, which must call `end` immediately or later. */
 export interface Received {
   readonly address: string;
@@ -36,6 +38,8 @@ class Holder<Key> {
 const ALL = (): boolean => true;
 
 export class ReceiveMemory {
+  /** Where the messages are assembled. */
+  readonly buffers: BufferPool;
   readonly #limitBytes: number;
   readonly #addresses = new Holder<string>();
   readonly #connections = new Holder<object>();
@@ -44,7 +48,8 @@ export class ReceiveMemory {
   #usedBytes = 0;
   #givenUp = 0;
 
-  constructor(limitBytes: number) {
+  constructor(limitBytes: number, buffers = new BufferPool()) {
+    this.buffers = buffers;
     this.#limitBytes = limitBytes;
   }
 

@@ -88,6 +88,7 @@ export function openLogFolder(
     ...folder,
     ...{ disk, clock, prng, codecs, onDiskFull },
     directory: ROOT,
+    buffers: ports.buffers,
     maxOpenFiles: ports.maxOpenFiles,
     urgentPartition: METADATA_LOG_NAME,
     onOffline: (cause) => {

@@ -1,6 +1,6 @@
 // What a node needs from its process. The server process implements this with files, sockets and LevelDB, the simulator with simulated ports.
 
-import type { Clock, Disk, KeyValueStore, Listener, Network, NodeId, Prng } from '@tidemark/core';
+import type { BufferPool, Clock, Disk, KeyValueStore, Listener, Network, NodeId, Prng } from '@tidemark/core';
 import type { PeerEndpoint, RaftObserver } from '@tidemark/raft';
 import type { Codecs } from '@tidemark/record';
 import type { GroupCoordinator } from '../group/index.ts';
@@ -18,6 +18,8 @@ export interface NodePorts {
   readonly directory: string;
   /** Maximum number of file descriptors for the log directory, see `FolderSettings`. */
   readonly maxOpenFiles?: number | undefined;
+  /** Shared with the listeners of the process. Default: a pool of its own. */
+  readonly buffers?: BufferPool | undefined;
   readonly codecs: Codecs;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;

@@ -1,7 +1,7 @@
 // Reads the leader's log for a follower. Contract: a follower that may have missed a purged tombstone or transaction marker gets no batches
 // from behind it. It is told to copy the partition again, because it would otherwise keep deleted or aborted records.
 
-import type { Offset } from '@tidemark/core';
+import type { BufferLease, Offset } from '@tidemark/core';
 import type { PartitionLog, ReadResult } from '@tidemark/log';
 
 export type FollowerRead = ReadResult | 'copyAgain';
@@ -11,9 +11,10 @@ export function readForFollower(
   log: PartitionLog,
   offset: Offset,
   maxBytes: number,
+  lease: BufferLease,
   mayMissPurges: () => boolean,
 ): FollowerRead | Promise<FollowerRead> {
-  const reading = log.read(offset, { maxBytes, upTo: log.logEndOffset, atLeastOne: true });
+  const reading = log.read(offset, { maxBytes, upTo: log.logEndOffset, atLeastOne: true, lease });
   if (!(reading instanceof Promise) && !mayMissPurges()) return reading;
   return checkGaps(log, offset, reading, mayMissPurges);
 }

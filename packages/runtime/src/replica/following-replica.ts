@@ -3,16 +3,17 @@
 // the last call.
 
 import {
-  failure,
-  joinBytes,
-  TidemarkError,
   type BrokerId,
   type Failure,
+  failure,
+  joinBytes,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
+  TidemarkError,
   type Timer,
   type TopicId,
+  unpoolBytes,
 } from '@tidemark/core';
 import { MAX_APPEND_BATCH_BYTES, saysDiskFull, type PartitionLog } from '@tidemark/log';
 import { validateBatches, type Codecs, type ValidatedBatches } from '@tidemark/record';
@@ -265,7 +266,7 @@ export class FollowingReplica {
     const appended = log.append(bytes, batches, {
       leaderEpoch: this.#machine.leaderEpoch,
       origin: 'follower',
-      handOver: true,
+      skipCache: true,
     });
     if (!appended.ok) {
       done();
@@ -336,6 +337,7 @@ export class FollowingReplica {
     done: () => void,
   ): void {
     const { log } = this.#options;
+    unpoolBytes(bytes);
     const { logStartOffset } = log;
     const start = { firstBatchOffset, producers: log.producersAtStart() };
     const work = (): Promise<unknown> => log.truncateFullyAndStartAt(logStartOffset, start);

@@ -4,10 +4,11 @@
 
 import {
   type BrokerId,
+  BufferLease,
   type DeadlineClock,
   DeadlineTimer,
-  failure,
   type Failure,
+  failure,
   isFailure,
   type Offset,
   type PartitionIndex,
@@ -45,7 +46,12 @@ export interface ServedReplica {
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
   producersAtStart(): Uint8Array | undefined;
-  read(offset: Offset, maxBytes: number, follower: BrokerId): FollowerRead | Promise<FollowerRead>;
+  read(
+    offset: Offset,
+    maxBytes: number,
+    follower: BrokerId,
+    lease: BufferLease,
+  ): FollowerRead | Promise<FollowerRead>;
 }
 
 /** Returns the leading replica, an error, or 'early' if this broker may become the leader once it has the newer metadata. */
@@ -89,6 +95,8 @@ export class LeaderFetchSession {
   readonly #session: LeaderSession<ServedReplica>;
   /** Subscriptions by slot that arrived before this broker knows that it leads the partition. */
   readonly #early = new Map<number, Subscription>();
+  /** The batches that were read and not yet passed to the network. */
+  readonly #unsent = new BufferLease();
   readonly #timer: DeadlineTimer;
   /** Batches were sent. Nothing more is sent before this time unless the follower acknowledges some of them. */
   #heldUntilMs = -Infinity;
@@ -166,6 +174,7 @@ export class LeaderFetchSession {
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();
+    this.#unsent.release();
     this.#end();
   }
 
@@ -221,6 +230,7 @@ export class LeaderFetchSession {
       this.#read(order);
     }
     this.#sendMessages();
+    this.#unsent.clear();
     this.#arm();
   }
 
@@ -251,19 +261,23 @@ export class LeaderFetchSession {
   }
 
   #read(order: ReadOrder<ServedReplica>): void {
-    const read = order.partition.read(order.offset, order.maxBytes, this.#options.peer);
+    const lease = new BufferLease();
+    const read = order.partition.read(order.offset, order.maxBytes, this.#options.peer, lease);
     if (!(read instanceof Promise)) {
       this.#readDone(order, read);
+      lease.release();
       return;
     }
     read.then(
       (result) => {
         this.#readDone(order, result);
+        lease.release();
         this.wake();
       },
       (cause: unknown) => {
         if (!(cause instanceof TidemarkError)) this.#options.onError(cause, 'reading for a follower');
         this.#readDone(order, failure('KAFKA_STORAGE_ERROR', String(cause)));
+        lease.release();
         this.wake();
       },
     );
@@ -277,6 +291,7 @@ export class LeaderFetchSession {
     if (result.ok) {
       const { quota, peer } = this.#options;
       if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.take(result.sizeBytes, this.#now);
+      for (const part of result.parts) this.#unsent.retain(part);
       this.#session.readDone(order, result.parts, result.nextOffset);
       return;
     }

@@ -2,9 +2,10 @@
 // its output. Contract: created while the log is quiet. `end` is the last call and later events are ignored.
 
 import {
-  failure,
   type BrokerId,
+  type BufferLease,
   type Failure,
+  failure,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
@@ -251,9 +252,16 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   /** Reads for a follower, up to the log end offset. */
-  read(offset: Offset, maxBytes: number, follower: BrokerId): FollowerRead | Promise<FollowerRead> {
+  read(
+    offset: Offset,
+    maxBytes: number,
+    follower: BrokerId,
+    lease: BufferLease,
+  ): FollowerRead | Promise<FollowerRead> {
     const log = this.#log;
-    return readForFollower(log, offset, maxBytes, () => this.#machine.mayMissPurges(follower, offset, log));
+    return readForFollower(log, offset, maxBytes, lease, () =>
+      this.#machine.mayMissPurges(follower, offset, log),
+    );
   }
 
   get hasFollowerCatchingUp(): boolean {

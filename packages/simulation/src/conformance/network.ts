@@ -2,7 +2,7 @@
 // and reordering, and the simulation tests cover that.
 
 import assert from 'node:assert/strict';
-import { type Network, type NetworkMessage, type NodeId } from '@tidemark/core';
+import { type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
 import { patterned, sameBytes, type ConformanceCase } from './case.ts';
 
 /** Three connected nodes. `limitBytes` is the limit for queued messages to one peer, at most 64 MiB. */
@@ -16,6 +16,7 @@ function received(node: Network, count: number): Promise<NetworkMessage[]> {
   const messages: NetworkMessage[] = [];
   return new Promise((resolve) => {
     node.onMessage((message) => {
+      unpoolBytes(message.payload);
       messages.push(message);
       if (messages.length === count) resolve(messages);
     });
@@ -36,6 +37,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       const arrived = new Promise<NetworkMessage>((resolve) =>
         b.onMessage((message) => {
           assert(!sending, 'delivered inside send');
+          unpoolBytes(message.payload);
           resolve(message);
         }),
       );

@@ -30,7 +30,7 @@ export class SimKafkaListener implements ClientServer {
     this.#requests = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal });
     const options = {
       limits,
-      received: new ReceiveMemory(4 * limits.maxRequestBytes),
+      received: new ReceiveMemory(4 * limits.maxRequestBytes, env.buffers),
       fetchSessions: new FetchSessionCache(FETCH_SESSIONS, undefined, () => 1 + prng.below(2 ** 30)),
     };
     // Simulated clients send only valid requests.

@@ -121,6 +121,8 @@ export class SimStream implements ByteStream {
     this.#clock.trace.note('tcp', length);
     this.#clock.trace.noteBytes(chunk);
     this.#onData(chunk);
+    // A socket reuses its buffer.
+    chunk.fill(0);
     if (this.#incoming.length > 0 || this.#hasPeerClosed) this.#schedule(this.#delayMs());
   };
 }

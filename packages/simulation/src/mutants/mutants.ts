@@ -1,6 +1,7 @@
 // All mutants: typical mistakes in Raft implementations, each with the property that it violates, and the mutants of the other files.
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
+import { bufferMutants } from './buffer-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
@@ -120,6 +121,7 @@ export const mutants: readonly Mutant[] = [
   ...diskReplacementMutants,
   ...recordMutants,
   ...readMutants,
+  ...bufferMutants,
   ...kafkaMutants,
   ...groupMutants,
   ...reachabilityMutants,

@@ -1,7 +1,7 @@
 // LogService.FetchStream: pushes batches as they become readable, within the reader's credit. While the transport accepts one push, the next one
 // is read, but no more. A reader that stops reading therefore holds at most two pushes in memory.
 
-import { isFailure, type IsolationLevel } from '@tidemark/core';
+import { BufferLease, isFailure, type IsolationLevel } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
 import type { FetchAnswer, FetchPartitionOutput, FetchStreamRequestOutput } from '@tidemark/messages';
 import type { FetchSession, SessionPush } from '@tidemark/runtime';
@@ -115,14 +115,14 @@ async function push(
   const quota = context.quotas.of(caller);
   const traffic = context.traffic.of(caller);
   // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other readers need.
-  const nextAllowed = async (): Promise<readonly SessionPush[] | undefined> => {
-    await quota.ready('consumer_byte_rate', () => stream.isOver);
-    return session.next();
+  const next = async () => {
+    if (quota.waitMs('consumer_byte_rate') > 0) await quota.ready('consumer_byte_rate', () => stream.isOver);
+    const lease = new BufferLease();
+    return { lease, pushes: await session.next(lease) };
   };
-  const next = () => (quota.waitMs('consumer_byte_rate') > 0 ? nextAllowed() : session.next());
   let upcoming = next();
   for (;;) {
-    const pushes = await upcoming;
+    const { lease, pushes } = await upcoming;
     if (pushes === undefined) return;
     let bytes = 0;
     for (const each of pushes) bytes += each.sizeBytes;
@@ -130,6 +130,7 @@ async function push(
     traffic.fetched(pushes);
     upcoming = next();
     if (stream.isOver) {
+      lease.release();
       budget.giveBack(bytes);
       continue;
     }
@@ -140,6 +141,7 @@ async function push(
       await stream.sent({ results: pushes.map((each) => answerOf(each, permission)) });
     } finally {
       stalled();
+      lease.release();
       budget.giveBack(bytes);
       metrics.responseBytes += bytes;
     }

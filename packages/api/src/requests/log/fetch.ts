@@ -1,6 +1,6 @@
 // LogService.Fetch: the long poll. The response's memory is released when it has been sent or the client has disconnected.
 
-import { failure, type Failure, isFailure, TidemarkError } from '@tidemark/core';
+import { BufferLease, type Failure, failure, isFailure, TidemarkError } from '@tidemark/core';
 import {
   MalformedRequest,
   type FetchPartitionOutput,
@@ -90,6 +90,8 @@ async function fetched(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
     async (partitions): Promise<readonly (FetchOutcome | Failure)[]> => {
+      // Records are decoded even if the call has ended.
+      const lease = request.decodeRecords ? undefined : new BufferLease();
       const fetching = context.replicas.fetch({
         // If a partition was rejected during validation, respond immediately so that the client learns of the error.
         maxWaitMs:
@@ -98,9 +100,11 @@ async function fetched(
         maxBytes,
         isolationLevel,
         partitions,
+        lease,
       });
       call.onEnd(() => fetching.cancel());
       const answer = await fetching.answer;
+      call.onEnd(() => lease?.release());
       if (isFailure(answer)) throw TidemarkError.from(answer);
       throttleMs = Math.max(answer.throttleMs, quota.use('consumer_byte_rate', sizeOf(answer.outcomes)));
       context.traffic.of(caller).fetched(answer.outcomes);

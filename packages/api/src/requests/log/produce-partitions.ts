@@ -1,7 +1,7 @@
 // Validates and appends produce requests for both the unary call and the stream. Everything up to the append is synchronous, so that a
 // stream's requests are appended in the order in which they arrive.
 
-import { encodeUtf8, failure, type Failure, isFailure } from '@tidemark/core';
+import { BufferLease, encodeUtf8, type Failure, failure, isFailure } from '@tidemark/core';
 import {
   BatchBuilder,
   type RecordHeader,
@@ -181,6 +181,20 @@ function endWith(trace: RequestSpan, results: Promise<readonly ProduceAnswer[]>,
     },
     (thrown: unknown) => trace.end({ 'tidemark.bytes': bytes }, String(thrown)),
   );
+}
+
+/** Keeps the bytes of a borrowed request valid until the lease is released. */
+export function retainRecords({ partitions }: ProduceRequestOutput): BufferLease {
+  const lease = new BufferLease();
+  for (const { batches, records } of partitions) {
+    lease.retain(batches);
+    for (const { key, value, headers } of records) {
+      if (key) lease.retain(key);
+      if (value) lease.retain(value);
+      for (const header of headers) if (header.value) lease.retain(header.value);
+    }
+  }
+  return lease;
 }
 
 /** Estimated overhead of one plain record and of each of its headers, in bytes. */

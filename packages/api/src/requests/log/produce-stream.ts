@@ -2,7 +2,7 @@
 // out of order. Reading pauses while too many requests of the stream are in flight, the node is out of request memory, or the client is
 // over a quota. The transport's flow control then slows the producer down.
 
-import { TidemarkError } from '@tidemark/core';
+import { type BufferLease, TidemarkError } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
@@ -13,7 +13,7 @@ import {
 import type { BrokerContext } from '../../node.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
-import { recordBytes, startProduce, type ProduceArrival } from './produce-partitions.ts';
+import { recordBytes, retainRecords, startProduce, type ProduceArrival } from './produce-partitions.ts';
 import { producePermission, type ProducePermission } from './produce-permission.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 
@@ -99,17 +99,19 @@ class ProduceStream implements StreamHandler {
     const bytes = recordBytes(request);
     const traceParent = message.traceparent || this.#stream.traceParent;
     const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic, quota: this.#quota };
+    const lease = retainRecords(request);
     const budget = this.#context.replicas.requestBudget;
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
     if (budget.tryTake(bytes)) {
-      this.#run(message.correlationId, request, arrival);
+      this.#run(message.correlationId, request, arrival, lease);
     } else {
       this.#waiting = true;
       void budget.take(bytes).then((taken) => {
         this.#waiting = false;
-        if (taken) this.#run(message.correlationId, request, arrival);
+        if (taken) this.#run(message.correlationId, request, arrival, lease);
         else {
+          lease.release();
           this.#inFlight -= 1;
           this.#inFlightBytes -= bytes;
           this.#fail(
@@ -129,6 +131,7 @@ class ProduceStream implements StreamHandler {
     correlationId: number,
     request: NonNullable<ProduceStreamRequestOutput['request']>,
     arrival: ProduceArrival,
+    lease: BufferLease,
   ): void {
     const { bytes } = arrival;
     const { clock, metrics, replicas } = this.#context;
@@ -136,6 +139,10 @@ class ProduceStream implements StreamHandler {
     const rpc = metrics.rpc('ProduceStream');
     rpc.requestBytes += bytes;
     this.#quota.use('producer_byte_rate', bytes);
+    const release = (): void => {
+      lease.release();
+      replicas.requestBudget.giveBack(bytes);
+    };
     const done = (): void => {
       this.#inFlight -= 1;
       this.#inFlightBytes -= bytes;
@@ -144,7 +151,7 @@ class ProduceStream implements StreamHandler {
     };
     try {
       const { acks, answer, released } = startProduce(this.#context, request, arrival, this.#permission);
-      void released.then(() => replicas.requestBudget.giveBack(bytes));
+      void released.then(release);
       answer.then(
         (response) => {
           const isRefused = response.results.some((each) => each.error !== undefined);
@@ -159,7 +166,7 @@ class ProduceStream implements StreamHandler {
         },
       );
     } catch (thrown) {
-      replicas.requestBudget.giveBack(bytes);
+      release();
       this.#fail(thrown);
       done();
     }

@@ -38,6 +38,8 @@ export const checkerNames = [
   'high-watermark-regressed',
   /** After a failed sync, a program relied on another sync of the same file. */
   'sync-after-failure',
+  /** A node has shut down cleanly, but pooled buffers still have references. */
+  'buffer-leak',
   /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
   /** A partition was assigned to two group members in the same generation, or before one of them had given it up. */

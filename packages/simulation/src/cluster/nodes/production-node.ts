@@ -27,6 +27,7 @@ import { type Loads } from '../loads/loads.ts';
 import { drawnBy } from '../run-seed.ts';
 import { ImageOf, VALUE_CONFIG } from './production-image.ts';
 import { variantOf, type Variant } from './production-variant.ts';
+import { pooledNetwork } from './sim-buffers.ts';
 import {
   type ImageView,
   kafkaListenerAt,
@@ -60,9 +61,10 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
     {
       ...{ clock, prng, disk, codecs, failure },
       directory: `node-${self.nodeId}`,
+      buffers: env.buffers,
       maxOpenFiles: variant.maxOpenFiles,
       openStore: () => Promise.resolve(store),
-      openNetwork: () => network,
+      openNetwork: () => pooledNetwork(network, env.buffers),
       advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],
       newDirectoryId: () => self.directoryId,
       log: logOf(env),

@@ -1,7 +1,14 @@
 // SimHost: one machine of a simulated cluster. Its disk and key-value store outlive its processes. A power failure loses unsynced data, a
 // kill loses nothing, and a wipe loses everything, after which the node returns as a new replica (KIP-853).
 
-import { DiskError, TidemarkError, type NetworkMessage, type NodeId, type Term } from '@tidemark/core';
+import {
+  type BufferPool,
+  DiskError,
+  type NetworkMessage,
+  type NodeId,
+  type Term,
+  TidemarkError,
+} from '@tidemark/core';
 import { decodeMessage, type PeerEndpoint, type RaftObserver, type ReplicaKey } from '@tidemark/raft';
 import { type CrashMode } from '../../ports/crash-survivors.ts';
 import { DiskHang } from '../../ports/disk-hang.ts';
@@ -11,6 +18,7 @@ import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { DamagedFiles } from '../faults/damaged-files.ts';
+import { simulatedBufferPool } from './sim-buffers.ts';
 import { type NodeEnv, type SimulatedNode } from './simulated-node.ts';
 import { type WorldParts } from './world-parts.ts';
 
@@ -38,6 +46,7 @@ interface Incarnation {
   readonly key: ReplicaKey;
   readonly leave: () => void;
   readonly prng: SimPrng;
+  readonly buffers: BufferPool;
   isAlive: boolean;
   /** A clean shutdown has started. */
   isStopping: boolean;
@@ -127,6 +136,7 @@ export class SimHost {
       clock,
       key,
       prng,
+      buffers: simulatedBufferPool(),
       leave: () => void joined.close(),
       isAlive: true,
       isStopping: false,
@@ -151,6 +161,7 @@ export class SimHost {
       disk: this.#disk,
       store: this.#store,
       network: this.#watched(joined, incarnation),
+      buffers: incarnation.buffers,
       prng: prng.fork('node'),
       observer: { ...observer, snapshotInstalled },
       initialVoters: this.#world.initialVoters,
@@ -208,6 +219,13 @@ export class SimHost {
     await node.close(() => {
       incarnation.node = undefined;
     });
+    const { usedCount } = incarnation.buffers;
+    if (usedCount > 0 && incarnation.isAlive && node.serving !== undefined) {
+      this.#world.violations.report(
+        'buffer-leak',
+        `node ${this.id} has closed without releasing ${usedCount} buffers`,
+      );
+    }
   }
 
   /** Ends the process and replaces its disk with an empty one. The node returns as a new replica without votes or data. */

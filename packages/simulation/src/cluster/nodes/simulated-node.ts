@@ -1,14 +1,15 @@
 // The interface between the simulator and its nodes. A `NodeFactory` connects the simulated world with production code. production-node.ts
 // contains the factory for complete nodes.
 
-import {
-  type BrokerConfig,
-  type Failure,
-  type Listener,
-  type Network,
-  type NodeId,
-  type Offset,
-  type Term,
+import type {
+  BrokerConfig,
+  BufferPool,
+  Failure,
+  Listener,
+  Network,
+  NodeId,
+  Offset,
+  Term,
 } from '@tidemark/core';
 import {
   type PeerEndpoint,
@@ -39,6 +40,7 @@ export interface NodeEnv {
   readonly disk: SimDisk;
   readonly store: SimKeyValueStore;
   readonly network: Network;
+  readonly buffers: BufferPool;
   readonly prng: SimPrng;
   readonly observer: RaftObserver;
   /** The initial voters. A founder starts with these and an empty log directory. */
@@ -116,7 +118,7 @@ export const kafkaListenerAt = (host: string): Listener => ({
 
 /** A broker that serves clients. See `clients/sim-listener.ts`. */
 export interface ServingBroker {
-  readonly env: Pick<NodeEnv, 'clock' | 'onFatal'>;
+  readonly env: Pick<NodeEnv, 'buffers' | 'clock' | 'onFatal'>;
   readonly config: BrokerConfig;
   readonly node: OpenNode;
   /** Set by the first client that connects. */

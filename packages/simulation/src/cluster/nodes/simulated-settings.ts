@@ -34,6 +34,11 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
     ...usual,
+    // With a small cache, batches are evicted while they are in use, and readers get pooled buffers from the disk.
+    folder: {
+      ...usual.folder,
+      tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
+    },
     metadataLog: variant.log,
     metadata: {
       ...usual.metadata,

@@ -1,0 +1,54 @@
+import { BufferPool, releaseBytes } from '@tidemark/core';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { Frames } from '../src/server/frames.ts';
+
+function lengthOf(bytes: number): Buffer {
+  const length = Buffer.alloc(4);
+  length.writeInt32BE(bytes);
+  return length;
+}
+
+describe('the messages of a Kafka connection', () => {
+  it('arrive unchanged and leak no buffer, however they are split and whenever they are taken', () => {
+    const size = fc.oneof(fc.nat(9), fc.nat(100_000));
+    fc.assert(
+      fc.property(
+        fc.array(size),
+        fc.array(fc.tuple(size, fc.boolean()), { size: 'medium' }),
+        (sizes, reads) => {
+          const pool = new BufferPool({ poison: true });
+          const frames = new Frames(100_000, pool);
+          const expected = sizes.map((bytes, at) => Buffer.alloc(bytes, `message ${at}`));
+          let rest = Buffer.concat(expected.flatMap((message) => [lengthOf(message.length), message]));
+          let target: Uint8Array | undefined;
+          const take = (): boolean => {
+            const message = frames.next();
+            if (message === undefined) return false;
+            expect(message.equals(expected.shift()!)).to.equal(true);
+            releaseBytes(message);
+            return true;
+          };
+          for (const [bytes, isTaken] of reads) {
+            const into = target ?? new Uint8Array(bytes);
+            const count = rest.copy(into, 0, 0, bytes);
+            frames.add(into.subarray(0, count));
+            if (into !== target) into.fill(0);
+            rest = rest.subarray(count);
+            target = frames.target;
+            if (isTaken) take();
+          }
+          frames.add(rest);
+          while (take());
+          expect([expected.length, frames.heldBytes, pool.usedCount]).to.deep.equal([0, 0, 0]);
+        },
+      ),
+    );
+  });
+
+  it('get memory for what has arrived, not for what is announced', () => {
+    const frames = new Frames(100_000_000);
+    frames.add(Buffer.concat([lengthOf(100_000_000), Buffer.alloc(10)]));
+    expect(frames.heldBytes).to.be.within(10, 1_000);
+  });
+});

@@ -1,0 +1,79 @@
+// Assembles one message from the chunks of a connection, in a pooled buffer. Contract: the buffer grows with the received data, so a peer cannot
+// claim memory by announcing a length.
+
+import { releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
+
+/** A buffer has up to this multiple of the received bytes, so that a typical message is not moved. Above the size, it only doubles. */
+const FAST_GROWTH = 64;
+const MAX_FAST_GROWTH_BYTES = 4 * 1024 * 1024;
+/** A shorter rest is read together with the next messages and copied, which saves a system call. */
+const MIN_DIRECT_BYTES = 16 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+export class FrameAssembler {
+  /** In bytes. */
+  readonly length: number;
+  readonly #buffers: BufferPool;
+  #bytes: Uint8Array = NO_BYTES;
+  #filled = 0;
+
+  constructor(buffers: BufferPool, length: number) {
+    this.#buffers = buffers;
+    this.length = length;
+  }
+
+  get isComplete(): boolean {
+    return this.#filled === this.length;
+  }
+
+  get receivedBytes(): number {
+    return this.#filled;
+  }
+
+  /** At most `length`. */
+  get allocatedBytes(): number {
+    return this.#bytes.length;
+  }
+
+  /** Where a socket can put the next bytes, so that `add` need not copy them. */
+  get target(): Uint8Array | undefined {
+    return this.#bytes.length - this.#filled < MIN_DIRECT_BYTES
+      ? undefined
+      : this.#bytes.subarray(this.#filled);
+  }
+
+  /** Adds the bytes of `chunk` from `at` on that belong to the message, and returns their number. */
+  add(chunk: Uint8Array, at: number): number {
+    const count = Math.min(chunk.length - at, this.length - this.#filled);
+    const isInPlace =
+      this.#filled > 0 && this.#bytes.length >= MIN_DIRECT_BYTES && chunk.buffer === this.#bytes.buffer;
+    if (!isInPlace) {
+      this.#reserve(this.#filled + count);
+      this.#bytes.set(chunk.subarray(at, at + count), this.#filled);
+    }
+    this.#filled += count;
+    return count;
+  }
+
+  /** Returns the complete message with one reference. The assembler must not be used afterwards. */
+  finish(): Buffer {
+    return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.length);
+  }
+
+  /** Instead of `finish`. The buffer is not reused, because a socket may still read into it. */
+  discard(): void {
+    unpoolBytes(this.#bytes);
+    releaseBytes(this.#bytes);
+  }
+
+  #reserve(bytes: number): void {
+    if (bytes <= this.#bytes.length) return;
+    const generous = Math.max(2 * bytes, Math.min(FAST_GROWTH * bytes, MAX_FAST_GROWTH_BYTES));
+    const larger = this.#buffers.acquire(Math.min(this.length, generous));
+    if (this.#filled > 0) {
+      larger.set(this.#bytes.subarray(0, this.#filled));
+      releaseBytes(this.#bytes);
+    }
+    this.#bytes = larger;
+  }
+}
