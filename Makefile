@@ -1,5 +1,5 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test test-fast build generate demo bench bench-groups bench-peers bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
+.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test test-fast build generate demo bench bench-client bench-groups bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 TSC := node node_modules/typescript-native/bin/tsc
@@ -62,11 +62,11 @@ demo: build
 demo-postgresql: build
 	node deploy/demo-postgresql/demo.js
 
-# Measures streams, and job queues next to BullMQ if redis-server is installed. KAFKA_PEER=script KAFKA_DIR=directory also measures a Kafka
-# broker. ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that runs.
+# Measures streams, and job queues next to BullMQ if redis-server is installed.
+# ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that runs.
 bench: build
 ifneq ($(ONLY),queues)
-	node packages/bench/dist/main.js $(if $(KAFKA_PEER),--kafka-peer $(KAFKA_PEER) --kafka-dir $(KAFKA_DIR)) $(ARGS)
+	node packages/bench/dist/client/main.js $(ARGS)
 endif
 ifneq ($(ONLY),streams)
 	node packages/bench/dist/queues/main.js $(if $(ONLY),$(ARGS))
@@ -88,14 +88,13 @@ bench-schedules: build
 bench-scaling: build
 	node packages/bench/dist/scaling/main.js $(ARGS)
 
-# The latency of one record at a time, with three replicas and with one. BEFORE: see bench-peers.
+# The latency of one record at a time, with three replicas and with one. BEFORE: see bench-client.
 bench-single: build
 	node packages/bench/dist/single/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
 
-# Compares three brokers with an earlier build and with Kafka in ROUNDS alternating rounds. BEFORE: a checkout in which `make build` was run.
-# KAFKA_PEER and KAFKA_DIR: see bench.
-bench-peers: build
-	node packages/bench/dist/main.js --brokers 3 --partitions 6 --acks all --rates 2000,10000 --rounds $(or $(ROUNDS),5) $(if $(BEFORE),--before $(BEFORE)) $(if $(KAFKA_PEER),--kafka-peer $(KAFKA_PEER) --kafka-dir $(KAFKA_DIR)) $(ARGS)
+# Throughput and latency with Tidemark's own client, over gRPC. BEFORE: a checkout in which `make build` was run, to compare with.
+bench-client: build
+	node packages/bench/dist/client/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
 
 # Compares joins of consumer groups and the workers of share groups with Kafka's, three brokers each. KAFKA_PEER and KAFKA_DIR: see bench.
 bench-groups: build

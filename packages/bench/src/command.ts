@@ -24,3 +24,12 @@ export function positive(name: string, text: string): number {
     throw new Error(`--${name}: "${text}" is not a whole number above 0`);
   return value;
 }
+
+/** The parts of a list with commas. Throws an Error with a message for the user if one is not known. */
+export function choices<T extends string>(text: string, name: string, known: readonly T[]): readonly T[] {
+  return text.split(',').map((item) => {
+    const found = known.find((choice) => choice === item);
+    if (found === undefined) throw new Error(`--${name}: "${item}" is not one of ${known.join(', ')}`);
+    return found;
+  });
+}

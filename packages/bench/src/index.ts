@@ -1,7 +1,6 @@
-// Exports the reusable parts of the benchmark. `main.ts` is the command.
+// Exports the reusable parts of the benchmarks. Each `main.ts` is a command.
 export * from './cell.ts';
-export { parseConsumerPerf, parseProducerPerf } from './kafka-tools.ts';
-export * from './options.ts';
+export * from './client/options.ts';
 export * from './process-usage.ts';
 export * from './report.ts';
 export { median, renderRounds } from './rounds.ts';

@@ -1,6 +1,6 @@
 // Apache Kafka, started by a script.
 import { minInSyncReplicas } from './cell.ts';
-import { kafkaTools, peer, type Peer } from './kafka-tools.ts';
+import { peer, type Peer } from './kafka-tools.ts';
 import type { MeasuredSystem } from './system.ts';
 
 const MAX_START_MS = 120_000;
@@ -31,7 +31,6 @@ export async function startKafka(
       const inSync = ['--config', `min.insync.replicas=${minInSyncReplicas(cell)}`];
       await topics('--create', '--topic', topic, ...shape, ...inSync, ...flush);
     },
-    ...kafkaTools(kafka, servers, maxMs),
     deleteTopic: (topic) => topics('--delete', '--topic', topic),
     stop: async () => {
       await peer(kafka, 'down', [], 60_000);

@@ -1,5 +1,5 @@
-// A system to measure: its brokers with their pids, and its own tools for writing and reading.
-import type { Cell, ProduceMeasurement, Throughput } from './cell.ts';
+// A system to measure: its brokers with their pids, and its topics.
+import type { Cell } from './cell.ts';
 
 export interface MeasuredSystem {
   readonly name: string;
@@ -11,8 +11,6 @@ export interface MeasuredSystem {
   readonly pids: readonly number[];
   /** Resolves when all replicas are in sync. */
   createTopic(topic: string, cell: Cell): Promise<void>;
-  produce(topic: string, cell: Cell): Promise<ProduceMeasurement>;
-  consume(topic: string, cell: Cell): Promise<Throughput>;
   deleteTopic(topic: string): Promise<void>;
   /** Ends the brokers and removes their data. */
   stop(): Promise<void>;

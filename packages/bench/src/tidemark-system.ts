@@ -1,12 +1,11 @@
 // Measures Tidemark as users run it: `tidemark server` processes with their own directories, on ports chosen by the system, measured with
-// `tidemark bench` or with Kafka's tools.
+// `tidemark bench`.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@tidemark/cli';
 import { minInSyncReplicas, type Cell, type ProduceMeasurement, type Throughput } from './cell.ts';
 import { run } from './child.ts';
-import { kafkaTools, type Peer } from './kafka-tools.ts';
 import { CLI, ServerProcess, type Addresses } from './server-process.ts';
 import type { MeasuredSystem } from './system.ts';
 
@@ -46,24 +45,29 @@ async function serversIn(
   );
 }
 
+export interface TidemarkSystem extends MeasuredSystem {
+  produce(topic: string, cell: Cell): Promise<ProduceMeasurement>;
+  consume(topic: string, cell: Cell): Promise<Throughput>;
+}
+
 export interface TidemarkOptions {
   readonly brokers: number;
   /** Limit of one command. */
   readonly maxSeconds: number;
-  /** Set to use the load of Kafka's tools instead of `tidemark bench`. */
-  readonly tools?: Peer | undefined;
+  /** Adds a listener for Kafka clients. */
+  readonly kafkaListener?: boolean;
   /** A checkout with another build. Default: this one. */
   readonly before?: string | undefined;
   /** Further settings of the brokers, such as `flush.policy=os`. */
   readonly settings?: readonly string[];
 }
 
-export async function startTidemark(options: TidemarkOptions): Promise<MeasuredSystem> {
-  const { brokers, maxSeconds, tools, before, settings = [] } = options;
+export async function startTidemark(options: TidemarkOptions): Promise<TidemarkSystem> {
+  const { brokers, maxSeconds, kafkaListener = false, before, settings = [] } = options;
   const command = before === undefined ? CLI : join(before, 'packages/cli/dist/main.js');
   const directory = await mkdtemp(join(tmpdir(), 'tidemark-bench-'));
   // Earlier builds may not have a Kafka listener.
-  const clients = tools === undefined ? CLIENT : `${CLIENT},KAFKA://127.0.0.1:0`;
+  const clients = kafkaListener ? `${CLIENT},KAFKA://127.0.0.1:0` : CLIENT;
   const servers = await serversIn(command, clients, directory, brokers, settings);
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => server.stop()));
@@ -77,7 +81,7 @@ export async function startTidemark(options: TidemarkOptions): Promise<MeasuredS
     throw error;
   }
   const bootstrap = addresses.map((of) => of.CLIENT).join(',');
-  const kafkaServers = tools === undefined ? undefined : addresses.map(({ KAFKA }) => KAFKA).join(',');
+  const kafkaServers = kafkaListener ? addresses.map(({ KAFKA }) => KAFKA).join(',') : undefined;
   const cli = async (...args: readonly string[]): Promise<string> => {
     const result = await run(process.execPath, [command, ...args, '--brokers', bootstrap], {
       maxMs: maxSeconds * 1_000,
@@ -130,7 +134,6 @@ export async function startTidemark(options: TidemarkOptions): Promise<MeasuredS
       const { recordsPerSecond, megabytesPerSecond } = await bench('consume', topic, cell);
       return { recordsPerSecond, megabytesPerSecond };
     },
-    ...(tools && kafkaTools(tools, kafkaServers!, maxSeconds * 1_000)),
     deleteTopic: async (topic) => {
       await cli('topic', 'delete', topic, '-y');
     },

@@ -1,45 +1,15 @@
-// Parsing the output of Kafka's tools, and formatting the report.
+// Options and reports of the benchmarks of the client and of transactions.
 import { expect } from 'chai';
 import {
   cells,
-  parseConsumerPerf,
   parseLoad,
   parseOptions,
-  parseProducerPerf,
   processUsage,
   renderReport,
   renderRounds,
   renderTransactions,
   type CellResult,
 } from '@tidemark/bench';
-
-describe("output of Kafka's performance tools", () => {
-  it('uses the summary of the producer test instead of the interim lines', () => {
-    const output = [
-      '99999 records sent, 19999.8 records/sec (1.91 MB/sec), 20.0 ms avg latency, 30.0 ms max latency.',
-      '200000 records sent, 43994.720634 records/sec (4.20 MB/sec), 1545.29 ms avg latency, 1873.00 ms max latency, 1666 ms 50th, 1847 ms 95th, 1853 ms 99th, 1873 ms 99.9th.',
-      '',
-    ].join('\n');
-    const { recordsPerSecond, megabytesPerSecond, ...latency } = parseProducerPerf(output, 100);
-    expect(recordsPerSecond).to.equal(43_994.720634);
-    expect(megabytesPerSecond).to.be.closeTo(4.399, 0.001);
-    expect(latency).to.deep.equal({ p50Ms: 1_666, p99Ms: 1_853, p999Ms: 1_873 });
-  });
-
-  it('uses the fetch rate of the consumer test without the rebalance time', () => {
-    const output =
-      'start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n' +
-      '2026-11-21 00:10:48:423, 2026-11-21 00:10:50:998, 19.0735, 7.4072, 200000, 77669.9029, 1624, 951, 20.0562, 210304.9422\n';
-    expect(parseConsumerPerf(output, 1_000).recordsPerSecond).to.equal(210_304.9422);
-  });
-
-  it('is rejected without a result', () => {
-    expect(() => parseProducerPerf('org.apache.kafka.common.errors.TimeoutException\n', 100)).to.throw(
-      'printed no',
-    );
-    expect(() => parseConsumerPerf('', 100)).to.throw('printed no rate');
-  });
-});
 
 describe('benchmark comparison', () => {
   const speed = { recordsPerSecond: 2_000, megabytesPerSecond: 0.2 };
@@ -61,8 +31,6 @@ describe('benchmark comparison', () => {
     expect(() => parseOptions(['--sizes', 'big'])).to.throw('"big" is not a positive number');
     expect(() => parseOptions(['--acks', '2'])).to.throw('not one of 1, all');
     expect(() => parseOptions(['--replicas', '3'])).to.throw('only 1 brokers');
-    expect(() => parseOptions(['--kafka-peer', 'x'])).to.throw('must be used together');
-    expect(() => parseOptions(['--same-tools'])).to.throw('--same-tools needs --kafka-peer');
     expect(parseOptions(['--help'])).to.equal(undefined);
   });
 

@@ -5,10 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Cell } from '../cell.ts';
 import { run } from '../child.ts';
-import { positive, runCommand } from '../command.ts';
+import { choices, positive, runCommand } from '../command.ts';
 import { startKafka } from '../kafka-system.ts';
 import { peer, type Peer } from '../kafka-tools.ts';
-import { choices } from '../options.ts';
 import { alignedTable, count, fixed } from '../report.ts';
 import { measureInTurn, range } from '../rounds.ts';
 import type { MeasuredSystem } from '../system.ts';
@@ -38,7 +37,7 @@ const QUEUE_PARTITIONS = 4;
 type Load = 'classic' | 'consumer' | 'queue';
 const LOADS: readonly Load[] = ['classic', 'consumer', 'queue'];
 const systems: Readonly<Record<string, (tools: Peer) => Promise<MeasuredSystem>>> = {
-  tidemark: (tools) => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, tools }),
+  tidemark: () => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, kafkaListener: true }),
   kafka: (tools) => startKafka(tools, BROKERS, MAX_SECONDS),
 };
 

@@ -1,13 +1,12 @@
 #!/usr/bin/env node
 // `make bench-transactions`: compares transactions in Tidemark and Kafka, with three brokers each and Kafka's Java client. Progress goes to
 // stderr, the result to stdout.
-import { runCommand } from '../command.ts';
+import { choices, runCommand } from '../command.ts';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Cell } from '../cell.ts';
 import { startKafka } from '../kafka-system.ts';
 import { peer, type Peer } from '../kafka-tools.ts';
-import { choices } from '../options.ts';
 import { measureInTurn } from '../rounds.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
@@ -41,12 +40,17 @@ const known: Readonly<
 > = {
   tidemark: {
     flush: 'ack',
-    start: (tools) => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, tools }),
+    start: () => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, kafkaListener: true }),
   },
   'tidemark-os': {
     flush: 'os',
-    start: (tools) =>
-      startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, tools, settings: ['flush.policy=os'] }),
+    start: () =>
+      startTidemark({
+        brokers: BROKERS,
+        maxSeconds: MAX_SECONDS,
+        kafkaListener: true,
+        settings: ['flush.policy=os'],
+      }),
   },
   kafka: { flush: 'os', start: (tools) => startKafka(tools, BROKERS, MAX_SECONDS) },
   'kafka-ack': {

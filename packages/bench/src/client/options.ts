@@ -1,10 +1,8 @@
-// Command line options of the benchmark. With the defaults it takes a few minutes on a small machine.
+// Command line options of `make bench-client`. With the defaults it takes a few minutes on a small machine.
 import { parseArgs } from 'node:util';
-import type { Peer } from './kafka-tools.ts';
+import { choices } from '../command.ts';
 
 export interface BenchOptions {
-  /** Set both parts or neither. */
-  readonly kafka: Peer | undefined;
   readonly partitions: readonly number[];
   readonly sizes: readonly number[];
   readonly acks: readonly ('1' | 'all')[];
@@ -25,18 +23,13 @@ export interface BenchOptions {
   readonly rounds: number;
   /** Folder with another build of Tidemark to measure too. */
   readonly before: string | undefined;
-  readonly skipTidemark: boolean;
-  /** Measure Tidemark with Kafka's tools, over the Kafka protocol. */
-  readonly sameTools: boolean;
   readonly output: 'table' | 'json';
 }
 
-export const USAGE = `usage: node packages/bench/dist/main.js [options]
+export const USAGE = `usage: node packages/bench/dist/client/main.js [options]
 
-Measures a Tidemark server or cluster, and optionally Kafka, with the same load.
+Measures a Tidemark server or cluster with its own client, over gRPC.
 
-  --kafka-peer PATH      script that starts and stops Kafka and runs its tools
-  --kafka-dir DIR        folder it works in
   --partitions 1,16      --sizes 100,1024      --acks 1,all      --flush ack,os
   --brokers 1            of each system, each also a controller
   --replicas 1,3         replication factors (default: as many as brokers); min.insync.replicas is one less
@@ -46,8 +39,6 @@ Measures a Tidemark server or cluster, and optionally Kafka, with the same load.
   --max-seconds 120       limit of one measurement
   --rounds 1             measure each system this many times in turn, and show medians with their range
   --before DIR           also measure the build of Tidemark in this checkout, with its own client
-  --kafka-only           leave Tidemark out
-  --same-tools           measure Tidemark with Kafka's tools too, through its Kafka listener
   -o, --output FORMAT    table (default) or json
 `;
 
@@ -60,22 +51,11 @@ function numbers(text: string, name: string): readonly number[] {
   });
 }
 
-/** The parts of a list with commas. Throws an Error with a message for the user if one is not known. */
-export function choices<T extends string>(text: string, name: string, known: readonly T[]): readonly T[] {
-  return text.split(',').map((item) => {
-    const found = known.find((choice) => choice === item);
-    if (found === undefined) throw new Error(`--${name}: "${item}" is not one of ${known.join(', ')}`);
-    return found;
-  });
-}
-
 /** Throws an Error with a message for the user. Returns undefined if help was requested. */
 export function parseOptions(args: readonly string[]): BenchOptions | undefined {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      'kafka-peer': { type: 'string' },
-      'kafka-dir': { type: 'string' },
       partitions: { type: 'string', default: '1,16' },
       sizes: { type: 'string', default: '100,1024' },
       acks: { type: 'string', default: '1,all' },
@@ -88,21 +68,11 @@ export function parseOptions(args: readonly string[]): BenchOptions | undefined 
       'max-seconds': { type: 'string', default: '120' },
       rounds: { type: 'string', default: '1' },
       before: { type: 'string' },
-      'kafka-only': { type: 'boolean', default: false },
-      'same-tools': { type: 'boolean', default: false },
       output: { type: 'string', short: 'o', default: 'table' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
   if (values.help) return undefined;
-  const script = values['kafka-peer'];
-  const directory = values['kafka-dir'];
-  if ((script === undefined) !== (directory === undefined)) {
-    throw new Error('--kafka-peer and --kafka-dir must be used together');
-  }
-  if (values['same-tools'] && script === undefined) {
-    throw new Error('--same-tools needs --kafka-peer and --kafka-dir, which have the tools');
-  }
   const brokers = numbers(values.brokers, 'brokers')[0]!;
   const replicas = numbers(values.replicas ?? values.brokers, 'replicas');
   const tooMany = replicas.find((factor) => factor > brokers);
@@ -112,7 +82,6 @@ export function parseOptions(args: readonly string[]): BenchOptions | undefined 
     replicas,
     rates: values.rates === undefined ? [] : numbers(values.rates, 'rates'),
     idleSeconds: values.idle === '0' ? 0 : numbers(values.idle, 'idle')[0]!,
-    kafka: script === undefined || directory === undefined ? undefined : { script, directory },
     partitions: numbers(values.partitions, 'partitions'),
     sizes: numbers(values.sizes, 'sizes'),
     acks: choices(values.acks, 'acks', ['1', 'all']),
@@ -121,8 +90,6 @@ export function parseOptions(args: readonly string[]): BenchOptions | undefined 
     maxSeconds: numbers(values['max-seconds'], 'max-seconds')[0]!,
     rounds: numbers(values.rounds, 'rounds')[0]!,
     before: values.before,
-    skipTidemark: values['kafka-only'],
-    sameTools: values['same-tools'],
     output: choices(values.output, 'output', ['table', 'json'])[0]!,
   };
 }

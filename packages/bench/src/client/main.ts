@@ -1,24 +1,18 @@
 #!/usr/bin/env node
-// The benchmark command. Progress goes to stderr, the result to stdout.
-import { runCommand } from './command.ts';
+// `make bench-client`: measures Tidemark with its own client. Progress goes to stderr, the result to stdout.
+import { runCommand } from '../command.ts';
 import { availableParallelism, cpus, totalmem } from 'node:os';
-import { cells, type CellResult } from './cell.ts';
+import { cells, type CellResult } from '../cell.ts';
 import { measure } from './comparison.ts';
-import { startKafka } from './kafka-system.ts';
 import { parseOptions, USAGE, type BenchOptions } from './options.ts';
-import { renderReport } from './report.ts';
-import { renderRounds } from './rounds.ts';
-import type { MeasuredSystem } from './system.ts';
-import { startTidemark } from './tidemark-system.ts';
+import { renderReport } from '../report.ts';
+import { renderRounds } from '../rounds.ts';
+import { startTidemark, type TidemarkSystem } from '../tidemark-system.ts';
 
-function systemsOf(options: BenchOptions): readonly (() => Promise<MeasuredSystem>)[] {
-  const { before, brokers, kafka, maxSeconds, sameTools, skipTidemark } = options;
-  const tools = sameTools ? kafka : undefined;
-  return [
-    ...(skipTidemark ? [] : [() => startTidemark({ brokers, maxSeconds, tools })]),
-    ...(before === undefined ? [] : [() => startTidemark({ brokers, maxSeconds, tools, before })]),
-    ...(kafka === undefined ? [] : [() => startKafka(kafka, brokers, maxSeconds)]),
-  ];
+function systemsOf(options: BenchOptions): readonly (() => Promise<TidemarkSystem>)[] {
+  const { before, brokers, maxSeconds } = options;
+  const checkouts = before === undefined ? [undefined] : [undefined, before];
+  return checkouts.map((checkout) => () => startTidemark({ brokers, maxSeconds, before: checkout }));
 }
 
 async function main(options: BenchOptions): Promise<void> {

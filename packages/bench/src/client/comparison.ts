@@ -1,7 +1,7 @@
 // Runs the matrix on one system after another, never on two at once, because they share the machine.
-import type { Cell, CellResult, ProduceMeasurement, Throughput } from './cell.ts';
-import { processUsage } from './process-usage.ts';
-import type { MeasuredSystem } from './system.ts';
+import type { Cell, CellResult, ProduceMeasurement, Throughput } from '../cell.ts';
+import { processUsage } from '../process-usage.ts';
+import type { TidemarkSystem } from '../tidemark-system.ts';
 
 const GIGA = 1e9;
 
@@ -13,7 +13,7 @@ interface Usage {
   readonly rssBytes: number;
 }
 
-function usageOf({ pids }: MeasuredSystem): Usage {
+function usageOf({ pids }: TidemarkSystem): Usage {
   const usages = pids.map(processUsage);
   return {
     atMs: performance.now(),
@@ -23,12 +23,12 @@ function usageOf({ pids }: MeasuredSystem): Usage {
 }
 
 /** Average load per broker, in percent of one core. */
-function percentBetween({ pids }: MeasuredSystem, before: Usage, after: Usage): number {
+function percentBetween({ pids }: TidemarkSystem, before: Usage, after: Usage): number {
   const seconds = (after.atMs - before.atMs) / 1_000;
   return (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds / pids.length;
 }
 
-async function idlePercent(system: MeasuredSystem, seconds: number): Promise<number | undefined> {
+async function idlePercent(system: TidemarkSystem, seconds: number): Promise<number | undefined> {
   if (seconds === 0) return undefined;
   const before = usageOf(system);
   await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
@@ -36,7 +36,7 @@ async function idlePercent(system: MeasuredSystem, seconds: number): Promise<num
 }
 
 async function measureCell(
-  system: MeasuredSystem,
+  system: TidemarkSystem,
   cell: Cell,
   topic: string,
   rssIdleBytes: number,
@@ -83,7 +83,7 @@ async function measureCell(
 
 /** `idleSeconds`: how long to measure each idle topic before writing to it. 0: skip this. */
 export async function measure(
-  start: () => Promise<MeasuredSystem>,
+  start: () => Promise<TidemarkSystem>,
   cells: readonly Cell[],
   idleSeconds: number,
   progress: (text: string) => void,
