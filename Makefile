@@ -96,13 +96,13 @@ bench-single: build
 bench-client: build
 	node packages/bench/dist/client/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
 
-# Compares joins of consumer groups and the workers of share groups with Kafka's, three brokers each. KAFKA_PEER and KAFKA_DIR: see bench.
+# Compares joins of consumer groups and the workers of share groups with Kafka's, three brokers each. Needs Java and Maven.
 bench-groups: build
-	node packages/bench/dist/groups/main.js --kafka-peer $(KAFKA_PEER) --kafka-dir $(KAFKA_DIR) $(ARGS)
+	node packages/bench/dist/groups/main.js $(ARGS)
 
-# Compares transactions with those of Kafka, three brokers each, in ROUNDS alternating rounds. KAFKA_PEER and KAFKA_DIR: see bench.
+# Compares transactions with those of Kafka, three brokers each, in ROUNDS alternating rounds. Needs Java and Maven.
 bench-transactions: build
-	node packages/bench/dist/transactions/main.js --rounds $(or $(ROUNDS),5) --kafka-peer $(KAFKA_PEER) --kafka-dir $(KAFKA_DIR) $(ARGS)
+	node packages/bench/dist/transactions/main.js --rounds $(or $(ROUNDS),5) $(ARGS)
 
 # Simulates clusters with all kinds of faults. SEEDS: number of runs. FROM: first seed. EVENTS: minimum number of events per run. JOBS: number
 # of processes, by default one per core.

@@ -1,5 +1,6 @@
 // Runs child processes with a time limit and limited output. Processes are ended by pid.
 import { spawn } from 'node:child_process';
+import { basename } from 'node:path';
 
 const MAX_OUTPUT_BYTES = 8 * 1_024 * 1_024;
 
@@ -41,4 +42,13 @@ export async function run(
     clearTimeout(limit);
     clearTimeout(kill);
   }
+}
+
+/** Returns stdout. Throws with the first lines of the error output if the process fails or exceeds `maxMs`. */
+export async function outputOf(command: string, args: readonly string[], maxMs: number): Promise<string> {
+  const { code, stdout, stderr, timedOut } = await run(command, args, { maxMs });
+  if (code === 0 && !timedOut) return stdout;
+  const why = timedOut ? `did not finish within ${maxMs / 1_000} s` : `exited with ${code ?? 'a signal'}`;
+  const lines = `${stderr}\n${stdout}`.trim().split('\n');
+  throw new Error(`${basename(command)} ${why}: ${lines.slice(0, 10).join(' ')}`);
 }

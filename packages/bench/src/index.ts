@@ -1,6 +1,8 @@
 // Exports the reusable parts of the benchmarks. Each `main.ts` is a command.
 export * from './cell.ts';
 export * from './client/options.ts';
+export { KAFKA_VERSION, missingKafkaProgram } from './kafka-jars.ts';
+export { spawnKafka } from './kafka-process.ts';
 export * from './process-usage.ts';
 export * from './report.ts';
 export { median, renderRounds } from './rounds.ts';

@@ -7,18 +7,16 @@ import type { Cell } from '../cell.ts';
 import { run } from '../child.ts';
 import { choices, positive, runCommand } from '../command.ts';
 import { startKafka } from '../kafka-system.ts';
-import { peer, type Peer } from '../kafka-tools.ts';
+import { missingKafkaProgram, runKafkaTool } from '../kafka-jars.ts';
 import { alignedTable, count, fixed } from '../report.ts';
 import { measureInTurn, range } from '../rounds.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
 
-const USAGE = `usage: node packages/bench/dist/groups/main.js --kafka-peer PATH --kafka-dir DIR [options]
+const USAGE = `usage: node packages/bench/dist/groups/main.js [options]
 
 Measures how long a new member of a group of twelve waits for its first record, and how much of the time of 100 queue workers is used.
 
-  --kafka-peer PATH          script that starts and stops Kafka and runs its tools
-  --kafka-dir DIR            folder it works in
   --systems tidemark,kafka   systems to compare
   --loads classic,consumer,queue
                              joins with either group protocol, and jobs of a share group
@@ -36,13 +34,12 @@ const QUEUE_PARTITIONS = 4;
 
 type Load = 'classic' | 'consumer' | 'queue';
 const LOADS: readonly Load[] = ['classic', 'consumer', 'queue'];
-const systems: Readonly<Record<string, (tools: Peer) => Promise<MeasuredSystem>>> = {
+const systems: Readonly<Record<string, () => Promise<MeasuredSystem>>> = {
   tidemark: () => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, kafkaListener: true }),
-  kafka: (tools) => startKafka(tools, BROKERS, MAX_SECONDS),
+  kafka: () => startKafka(BROKERS, MAX_SECONDS),
 };
 
 interface Options {
-  readonly tools: Peer;
   readonly systems: readonly string[];
   readonly loads: readonly Load[];
   readonly joins: string;
@@ -79,8 +76,6 @@ interface Measurement {
 function parse(): Options {
   const { values } = parseArgs({
     options: {
-      'kafka-peer': { type: 'string' },
-      'kafka-dir': { type: 'string' },
       systems: { type: 'string', default: 'tidemark,kafka' },
       loads: { type: 'string', default: 'classic,consumer,queue' },
       joins: { type: 'string', default: '5' },
@@ -89,11 +84,9 @@ function parse(): Options {
       rounds: { type: 'string', default: '2' },
     },
   });
-  const { 'kafka-peer': script, 'kafka-dir': directory, joins, jobs } = values;
-  if (script === undefined || directory === undefined)
-    throw new Error('--kafka-peer and --kafka-dir are needed: the Java client is there');
+  const { joins, jobs } = values;
   return {
-    ...{ tools: { script, directory }, joins, jobs, rounds: Number(values.rounds) },
+    ...{ joins, jobs, rounds: Number(values.rounds) },
     maxPollRecords: String(positive('max-poll-records', values['max-poll-records'])),
     systems: choices(values.systems, 'systems', Object.keys(systems)),
     loads: choices(values.loads, 'loads', LOADS),
@@ -101,7 +94,7 @@ function parse(): Options {
 }
 
 async function measure(name: string, options: Options): Promise<readonly Measurement[]> {
-  const system = await systems[name]!(options.tools);
+  const system = await systems[name]!();
   const results: Measurement[] = [];
   try {
     for (const load of options.loads) {
@@ -134,13 +127,13 @@ async function runLoad(
   client: string,
   load: Load,
   topic: string,
-  { tools, joins, jobs, maxPollRecords }: Options,
+  { joins, jobs, maxPollRecords }: Options,
 ): Promise<string> {
   const args = load === 'queue' ? [topic, 'workers', jobs, maxPollRecords] : [topic, load, joins];
   if (client === 'java') {
     const program = load === 'queue' ? 'QueueLoad.java' : 'JoinLoad.java';
     const source = fileURLToPath(new URL(`../../load/${program}`, import.meta.url));
-    return peer(tools, 'run', [source, system.kafkaServers!, ...args], MAX_SECONDS * 1_000);
+    return runKafkaTool(source, [system.kafkaServers!, ...args], MAX_SECONDS * 1_000);
   }
   const program = load === 'queue' ? 'queue-load.js' : 'join-load.js';
   const path = fileURLToPath(new URL(program, import.meta.url));
@@ -174,6 +167,11 @@ function tableOf(results: readonly Measurement[], columns: readonly Column[]): s
 }
 
 async function main(options: Options): Promise<void> {
+  const missing = missingKafkaProgram();
+  if (missing !== undefined) {
+    process.stdout.write(`skipped: ${missing} is not installed\n`);
+    return;
+  }
   const results = await measureInTurn(options.rounds, options.systems, (name) => measure(name, options));
   process.stdout.write(render(results));
 }

@@ -6,18 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Cell } from '../cell.ts';
 import { startKafka } from '../kafka-system.ts';
-import { peer, type Peer } from '../kafka-tools.ts';
+import { missingKafkaProgram, runKafkaTool } from '../kafka-jars.ts';
 import { measureInTurn } from '../rounds.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
 import { parseLoad, renderTransactions, type Measurement } from './figures.ts';
 
-const USAGE = `usage: node packages/bench/dist/transactions/main.js --kafka-peer PATH --kafka-dir DIR [options]
+const USAGE = `usage: node packages/bench/dist/transactions/main.js [options]
 
 Compares transactions of 1, 10 and 1,000 records, and as many records without a transaction, in Tidemark and Kafka.
 
-  --kafka-peer PATH      script that starts and stops Kafka and runs its tools
-  --kafka-dir DIR        folder it works in
   --systems tidemark,tidemark-os,kafka,kafka-ack
                          -os: page cache only; -ack: fsync before an acknowledgement. Default: all but the last
   --sizes 1,10,1000      records per transaction
@@ -36,7 +34,7 @@ const TOPIC: Cell = {
 
 /** How to start each system, and whether records are on disk when they are acknowledged. */
 const known: Readonly<
-  Record<string, { readonly flush: Cell['flush']; readonly start: (tools: Peer) => Promise<MeasuredSystem> }>
+  Record<string, { readonly flush: Cell['flush']; readonly start: () => Promise<MeasuredSystem> }>
 > = {
   tidemark: {
     flush: 'ack',
@@ -52,15 +50,14 @@ const known: Readonly<
         settings: ['flush.policy=os'],
       }),
   },
-  kafka: { flush: 'os', start: (tools) => startKafka(tools, BROKERS, MAX_SECONDS) },
+  kafka: { flush: 'os', start: () => startKafka(BROKERS, MAX_SECONDS) },
   'kafka-ack': {
     flush: 'ack',
-    start: (tools) => startKafka(tools, BROKERS, MAX_SECONDS, ['log.flush.interval.messages=1']),
+    start: () => startKafka(BROKERS, MAX_SECONDS, ['log.flush.interval.messages=1']),
   },
 };
 
 interface Options {
-  readonly tools: Peer;
   readonly systems: readonly string[];
   readonly sizes: string;
   readonly seconds: string;
@@ -70,29 +67,24 @@ interface Options {
 function parse(): Options {
   const { values } = parseArgs({
     options: {
-      'kafka-peer': { type: 'string' },
-      'kafka-dir': { type: 'string' },
       systems: { type: 'string', default: 'tidemark,tidemark-os,kafka' },
       sizes: { type: 'string', default: '1,10,1000' },
       seconds: { type: 'string', default: '8' },
       rounds: { type: 'string', default: '5' },
     },
   });
-  const { 'kafka-peer': script, 'kafka-dir': directory, sizes, seconds } = values;
-  if (script === undefined || directory === undefined) {
-    throw new Error('--kafka-peer and --kafka-dir are needed: the Java client is there');
-  }
+  const { sizes, seconds } = values;
   const systems = choices(values.systems, 'systems', Object.keys(known));
-  return { tools: { script, directory }, systems, sizes, seconds, rounds: Number(values.rounds) };
+  return { systems, sizes, seconds, rounds: Number(values.rounds) };
 }
 
-async function measure(name: string, { tools, sizes, seconds }: Options): Promise<readonly Measurement[]> {
+async function measure(name: string, { sizes, seconds }: Options): Promise<readonly Measurement[]> {
   const { flush, start } = known[name]!;
-  const system = await start(tools);
+  const system = await start();
   try {
     await system.createTopic('transactions', { ...TOPIC, flush });
-    const load = [LOAD, system.kafkaServers!, 'transactions', String(RECORD_BYTES), seconds, sizes];
-    const output = await peer(tools, 'run', load, MAX_SECONDS * 1_000);
+    const load = [system.kafkaServers!, 'transactions', String(RECORD_BYTES), seconds, sizes];
+    const output = await runKafkaTool(LOAD, load, MAX_SECONDS * 1_000);
     return parseLoad(name, output);
   } finally {
     await system.stop();
@@ -100,6 +92,11 @@ async function measure(name: string, { tools, sizes, seconds }: Options): Promis
 }
 
 async function main(options: Options): Promise<void> {
+  const missing = missingKafkaProgram();
+  if (missing !== undefined) {
+    process.stdout.write(`skipped: ${missing} is not installed\n`);
+    return;
+  }
   const results = await measureInTurn(options.rounds, options.systems, (name) => measure(name, options));
   process.stdout.write(renderTransactions(results));
 }

@@ -1,54 +1,17 @@
 // Runs sequences on a new Apache Kafka broker. Maven downloads its jars once.
 
-import { execFile, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { spawnKafka } from '@tidemark/bench';
 import { freePorts } from '@tidemark/processes';
 import { apiVersions, describeQuorum } from '../../src/messages/index.ts';
-import { Connection, runSequences } from './runner.ts';
+import { runSequences, type Connection } from './runner.ts';
 import type { Exchange, Sequence } from './sequence.ts';
 import { CLUSTER_ID, commonSettings, GUEST_PASSWORD } from './settings.ts';
 
-export const KAFKA_VERSION = '4.3.1';
-
-const run = promisify(execFile);
-const CACHE = fileURLToPath(
-  new URL(`../../../../node_modules/.cache/kafka-${KAFKA_VERSION}`, import.meta.url),
-);
-const LIBS = process.env['KAFKA_LIBS'] ?? join(CACHE, 'libs');
-const JAVA_OPTIONS = ['-Xmx768m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', join(LIBS, '*')];
-const START_TIMEOUT_MS = 180_000;
-
-const POM = `<project xmlns="http://maven.apache.org/POM/4.0.0">
-  <modelVersion>4.0.0</modelVersion>
-  <groupId>tidemark</groupId>
-  <artifactId>differential</artifactId>
-  <version>1</version>
-  <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${KAFKA_VERSION}</version></dependency>
-  </dependencies>
-</project>
-`;
-
-const isInstalled = (): boolean => existsSync(join(LIBS, `kafka_2.13-${KAFKA_VERSION}.jar`));
-
-/** The program that is needed to run Kafka and is not installed. */
-export const missingProgram = (): string | undefined =>
-  (isInstalled() ? ['java'] : ['java', 'mvn']).find((name) => spawnSync(name, ['-version']).status !== 0);
-
-async function install(): Promise<void> {
-  if (isInstalled()) return;
-  await mkdir(CACHE, { recursive: true });
-  const pom = join(CACHE, 'pom.xml');
-  await writeFile(pom, POM);
-  await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${LIBS}`]);
-}
+const JVM_OPTIONS = ['-Xmx768m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
 const settingsFor = (logDir: string, [plain, sasl, controller]: readonly number[]) => ({
   ...commonSettings,
@@ -91,47 +54,26 @@ async function settle(api: string, connection: Connection): Promise<void> {
   while ((await connection.call(apiVersions, 3, software))!.finalizedFeaturesEpoch! < highWatermark);
 }
 
-async function isServing(port: number): Promise<boolean> {
-  const connection = await Connection.open(port).catch(() => undefined);
-  const response = await connection?.call(apiVersions, 0, {});
-  connection?.close();
-  return response !== undefined;
-}
-
 /** Throws if Kafka does not start, or ends during the run. */
 export async function runOnKafka(sequences: readonly Sequence[]): Promise<Exchange[]> {
-  await install();
   const startedMs = Date.now();
   const folder = await mkdtemp(join(tmpdir(), 'tidemark-differential-'));
-  const [logDir, file] = [join(folder, 'data'), join(folder, 'server.properties')];
+  const logDir = join(folder, 'data');
   const ports = await freePorts(3);
-  const lines = Object.entries(settingsFor(logDir, ports)).map(([name, value]) => `${name}=${value}\n`);
-  await writeFile(file, lines.join(''));
-  await run('java', [...JAVA_OPTIONS, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]);
-  const kafka = spawn('java', [...JAVA_OPTIONS, 'kafka.Kafka', file], { stdio: 'ignore' });
-  const exited = once(kafka, 'exit');
-  const kill = (): void => void kafka.kill('SIGKILL');
-  process.once('exit', kill);
-  const checkRunning = (): void => {
-    if (kafka.exitCode !== null) throw new Error(`Kafka has ended with exit code ${kafka.exitCode}`);
-  };
+  const settings = Object.entries(settingsFor(logDir, ports)).map(([name, value]) => `${name}=${value}`);
+  const kafka = await spawnKafka({ folder, clusterId: CLUSTER_ID, settings, jvmOptions: JVM_OPTIONS });
   try {
-    while (!(await isServing(ports[0]!))) {
-      checkRunning();
-      if (Date.now() - startedMs > START_TIMEOUT_MS) throw new Error('Kafka did not start in time');
-      await pause(250);
-    }
+    await kafka.untilReady();
     const exchanges = await runSequences(sequences, {
       startedMs,
       ports: [ports[0]!, ports[1]!],
       logDir,
       settle,
     });
-    checkRunning();
+    kafka.checkRunning();
     return exchanges;
   } finally {
-    kill();
-    await exited;
+    await kafka.kill();
     await rm(folder, { recursive: true, force: true });
   }
 }

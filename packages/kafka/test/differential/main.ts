@@ -2,9 +2,10 @@
 // recording that `make test` replays. See README.md.
 
 import { parseArgs } from 'node:util';
+import { KAFKA_VERSION, missingKafkaProgram } from '@tidemark/bench';
 import { verdictOf } from './classify.ts';
 import { coverageOf } from './coverage.ts';
-import { KAFKA_VERSION, missingProgram, runOnKafka } from './kafka-target.ts';
+import { runOnKafka } from './kafka-target.ts';
 import { writeRecording } from './recording.ts';
 import { FAILED } from './runner.ts';
 import { allSequences } from './scenarios/index.ts';
@@ -44,6 +45,6 @@ async function compare(): Promise<void> {
 // Exiting also ends Kafka.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
-const missing = missingProgram();
+const missing = missingKafkaProgram();
 if (missing === undefined) await compare();
 else print(`skipped: ${missing} is not installed`);
