@@ -62,11 +62,12 @@ demo: build
 demo-postgresql: build
 	node deploy/demo-postgresql/demo.js
 
-# Measures streams, and job queues next to BullMQ if redis-server is installed.
-# ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that runs.
+# Measures streams next to a warmed-up Kafka, and job queues next to BullMQ. Prints "skipped" for what needs a missing program: Go for streams,
+# Java and Maven for Kafka, redis-server for BullMQ. ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that
+# runs. BEFORE: see bench-client.
 bench: build
 ifneq ($(ONLY),queues)
-	node packages/bench/dist/client/main.js $(ARGS)
+	node packages/bench/dist/streams/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
 endif
 ifneq ($(ONLY),streams)
 	node packages/bench/dist/queues/main.js $(if $(ONLY),$(ARGS))

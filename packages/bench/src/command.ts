@@ -1,5 +1,7 @@
 // The frame of the benchmark commands.
 
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
 /** Shows `usage` if `parse` returns undefined. If it throws, shows the message and `usage`, and exits with 2. */
 export async function runCommand<Options>(
   usage: string,
@@ -10,7 +12,7 @@ export async function runCommand<Options>(
   try {
     options = parse();
   } catch (error) {
-    process.stderr.write(`error: ${error instanceof Error ? error.message : String(error)}\n\n${usage}`);
+    process.stderr.write(`error: ${messageOf(error)}\n\n${usage}`);
     process.exit(2);
   }
   if (options === undefined) process.stdout.write(usage);

@@ -31,6 +31,9 @@ export const count = (value: number | undefined): string =>
         .toString()
         .replace(/\B(?=(\d{3})+(?!\d))/g, ',');
 export const fixed = (value: number | undefined, digits: number): string => value?.toFixed(digits) ?? '-';
+/** At least three digits. */
+export const significant = (value: number): string =>
+  value >= 100 ? count(value) : fixed(value, value >= 10 ? 1 : 2);
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 1_048_576)}M`;
 
 function row({ cell, ...result }: CellResult): readonly string[] {
@@ -62,15 +65,22 @@ export function renderReport(results: readonly CellResult[]): string {
   return alignedTable([HEADERS, ...results.map(row)]);
 }
 
-export function alignedTable(lines: readonly (readonly string[])[]): string {
+type Lines = readonly (readonly string[])[];
+
+function padded(lines: Lines): Lines {
   const widths = lines[0]!.map((_, at) => Math.max(...lines.map((line) => line[at]!.length)));
-  return lines
-    .map(
-      (line) =>
-        `${line
-          .map((text, at) => text.padEnd(widths[at]!))
-          .join('  ')
-          .trimEnd()}\n`,
-    )
+  return lines.map((line) => line.map((text, at) => text.padEnd(widths[at]!)));
+}
+
+export function alignedTable(lines: Lines): string {
+  return padded(lines)
+    .map((line) => `${line.join('  ').trimEnd()}\n`)
     .join('');
+}
+
+/** The first line has the headers. */
+export function markdownTable(lines: Lines): string {
+  const [headers = [], ...rows] = padded(lines);
+  const rule = headers.map(({ length }) => '-'.repeat(length));
+  return [headers, rule, ...rows].map((line) => `| ${line.join(' | ')} |\n`).join('');
 }

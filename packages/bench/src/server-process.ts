@@ -23,9 +23,9 @@ export class ServerProcess {
   /** The addresses for clients. Rejects if the server ends or is not ready in time. */
   readonly addresses: Promise<Addresses>;
 
-  /** `cli` is the path of the `tidemark` command. */
-  constructor(cli: string, settings: readonly string[]) {
-    this.#child = spawn(process.execPath, [cli, 'server', ...settings.flatMap((text) => ['--set', text])], {
+  /** `cli` is the path of the `tidemark` command, `node` that of the binary that runs it. */
+  constructor(cli: string, settings: readonly string[], node = process.execPath) {
+    this.#child = spawn(node, [cli, 'server', ...settings.flatMap((text) => ['--set', text])], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.addresses = this.#untilReady();

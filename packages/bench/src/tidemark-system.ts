@@ -24,24 +24,25 @@ async function serversIn(
   directory: string,
   brokers: number,
   more: readonly string[],
+  node: string | undefined,
 ): Promise<readonly ServerProcess[]> {
-  if (brokers === 1) {
-    const settings = [`listeners=${clients}`, `log.dirs=${join(directory, '1')}`];
-    return [new ServerProcess(cli, [...settings, ...more, 'logging.level=warn'])];
-  }
   const ports = await freePorts(brokers);
   const voters = ports.map((port, at) => `${at + 1}@127.0.0.1:${port}`).join(',');
   return ports.map(
     (port, at) =>
-      new ServerProcess(cli, [
-        'cluster.id=bench',
-        `node.id=${at + 1}`,
-        `controller.quorum.voters=${voters}`,
-        `listeners=${clients},PEER://127.0.0.1:${port}`,
-        `log.dirs=${join(directory, String(at + 1))}`,
-        'logging.level=warn',
-        ...more,
-      ]),
+      new ServerProcess(
+        cli,
+        [
+          'cluster.id=bench',
+          `node.id=${at + 1}`,
+          `controller.quorum.voters=${voters}`,
+          `listeners=${clients},PEER://127.0.0.1:${port}`,
+          `log.dirs=${join(directory, String(at + 1))}`,
+          'logging.level=warn',
+          ...more,
+        ],
+        node,
+      ),
   );
 }
 
@@ -58,6 +59,8 @@ export interface TidemarkOptions {
   readonly kafkaListener?: boolean;
   /** A checkout with another build. Default: this one. */
   readonly before?: string | undefined;
+  /** The Node binary of the servers. Default: that of this process. */
+  readonly node?: string;
   /** Further settings of the brokers, such as `flush.policy=os`. */
   readonly settings?: readonly string[];
 }
@@ -68,10 +71,10 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
   const directory = await mkdtemp(join(tmpdir(), 'tidemark-bench-'));
   // Earlier builds may not have a Kafka listener.
   const clients = kafkaListener ? `${CLIENT},KAFKA://127.0.0.1:0` : CLIENT;
-  const servers = await serversIn(command, clients, directory, brokers, settings);
+  const servers = await serversIn(command, clients, directory, brokers, settings, options.node);
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => server.stop()));
-    await rm(directory, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true, maxRetries: 3 });
   };
   let addresses: readonly Addresses[];
   try {

@@ -1,5 +1,6 @@
 // Runs the matrix on one system after another, never on two at once, because they share the machine.
 import type { Cell, CellResult, ProduceMeasurement, Throughput } from '../cell.ts';
+import { messageOf } from '../command.ts';
 import { processUsage } from '../process-usage.ts';
 import type { TidemarkSystem } from '../tidemark-system.ts';
 
@@ -57,11 +58,11 @@ async function measureCell(
     if (cell.rate === undefined) consume = await system.consume(topic, cell);
   } catch (error) {
     // Continue with the other cells after a failure. The report shows the reason.
-    problem = error instanceof Error ? error.message : String(error);
+    problem = messageOf(error);
   }
   const after = usageOf(system);
   await system.deleteTopic(topic).catch((error: unknown) => {
-    problem ??= error instanceof Error ? error.message : String(error);
+    problem ??= messageOf(error);
   });
   const bytesMoved = (consume === undefined ? 1 : 2) * cell.records * cell.sizeBytes;
   return {

@@ -2,7 +2,7 @@
 // `make bench-scaling`: shows how the cost of one broker grows with partitions, consumers, the size of its log, and connections. Progress goes
 // to stderr, the tables to stdout.
 import { runCommand } from '../command.ts';
-import { spawnSync } from 'node:child_process';
+import { drawPlot } from '../gnuplot.ts';
 import { parseArgs } from 'node:util';
 import { plotScript, renderSeries, type Series } from './figures.ts';
 import { connectionSeries, consumerSeries, logSeries, partitionSeries } from './series.ts';
@@ -51,16 +51,7 @@ async function main({ names, isSmall, plot }: ReturnType<typeof parse>): Promise
     process.stdout.write(`${series.name}\n\n${renderSeries(series)}\n`);
     all.push(series);
   }
-  if (plot === undefined) return;
-  const { error, status, stderr } = spawnSync('gnuplot', ['-'], {
-    input: plotScript(all, plot),
-    encoding: 'utf8',
-  });
-  if (status === 0) return;
-  process.stderr.write(
-    `the plot was not drawn: ${error === undefined ? stderr : 'gnuplot is not installed'}\n`,
-  );
-  process.exitCode = 1;
+  if (plot !== undefined && !drawPlot(plotScript(all, plot))) process.exitCode = 1;
 }
 
 await runCommand(USAGE, parse, main);

@@ -1,0 +1,145 @@
+// The stream benchmark without brokers: options, a turn with failures, process families and the report.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { expect } from 'chai';
+import {
+  familyOf,
+  familyUsage,
+  parseStreamOptions,
+  processUsage,
+  renderStreams,
+  signalOwn,
+  streamsPlotScript,
+  systemPlans,
+  takeTurn,
+  type Figures,
+  type LoadTarget,
+  type Results,
+} from '@tidemark/bench';
+
+const figuresOf = (recordsPerSecond: number, mebibytes = 100): Figures => ({
+  recordsPerSecond,
+  brokerCpuUs: 12.34,
+  clientCpuUs: 1.5,
+  rssBytes: mebibytes * 1_048_576,
+});
+
+describe('options of the stream benchmark', () => {
+  it('add a system with its own name for each Node binary and checkout', () => {
+    const plans = systemPlans(
+      parseStreamOptions(['--node', process.execPath, '--before', 'earlier', '--no-kafka'])!,
+    );
+    const node = `Node ${process.versions.node}`;
+    expect(plans.map(({ name }) => name)).to.deep.equal([
+      `Tidemark, ${node}`,
+      `Tidemark, ${node} (2)`,
+      `Before, ${node}`,
+    ]);
+  });
+
+  it('compare brokers per host with one replica and without Kafka', () => {
+    const options = parseStreamOptions(['--host-brokers', '1,2'])!;
+    expect(options).to.deep.include({ brokers: 1, replicas: 1, loads: ['services'] });
+    expect(systemPlans(options).map(({ brokersPerHost }) => brokersPerHost)).to.deep.equal([1, 2]);
+  });
+
+  it('run replay directly after bulk, and reject it without bulk', () => {
+    expect(parseStreamOptions(['--loads', 'replay,lz4,bulk'])!.loads).to.deep.equal([
+      'bulk',
+      'replay',
+      'lz4',
+    ]);
+    expect(() => parseStreamOptions(['--loads', 'replay'])).to.throw('replay needs bulk');
+  });
+});
+
+describe('a turn of the stream benchmark', () => {
+  /** The calls are named after their action and the number of their topic. */
+  async function turnWith(failing: RegExp) {
+    const topics: string[] = [];
+    const calls: string[] = [];
+    const call = (action: string, topic: string): Promise<void> => {
+      if (!topics.includes(topic)) topics.push(topic);
+      const name = `${action} ${topics.indexOf(topic)}`;
+      calls.push(name);
+      return failing.test(name) ? Promise.reject(new Error(name)) : Promise.resolve();
+    };
+    const target: LoadTarget = {
+      createTopic: (topic) => call('create', topic),
+      deleteTopic: (topic) => call('delete', topic),
+      measure: (topic, load) => call(load, topic).then(() => ({ figures: figuresOf(1) })),
+    };
+    const problems = [];
+    for await (const { problem } of takeTurn(target, ['bulk', 'replay', 'lz4'], 1, () => undefined))
+      problems.push(problem);
+    return { calls: calls.join(', '), problems };
+  }
+
+  it('replaces an unhealthy topic, and replays the topic of bulk', async () => {
+    const { calls } = await turnWith(/create 0/);
+    expect(calls).to.equal(
+      'create 0, delete 0, create 1, bulk 1, replay 1, delete 1, create 2, lz4 2, delete 2',
+    );
+  });
+
+  it('continues after a failed load', async () => {
+    expect((await turnWith(/bulk|delete/)).problems).to.deep.equal([
+      'bulk 0',
+      'bulk did not complete',
+      undefined,
+    ]);
+  });
+
+  it('measures nothing if the cluster stays unhealthy', async () => {
+    expect((await turnWith(/create/)).problems).to.deep.equal([
+      'create 2',
+      'bulk did not complete',
+      'create 5',
+    ]);
+  });
+});
+
+describe('a process family', () => {
+  it('is measured and signalled with its children', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const parent = spawn('sh', ['-c', 'sleep 60 & echo started; wait']);
+    await once(parent.stdout, 'data');
+    const family = familyOf(parent.pid!);
+    try {
+      expect(family).to.have.length(2);
+      expect(processUsage(parent.pid!).rssBytes).to.be.at.most(familyUsage(parent.pid!).rssBytes);
+    } finally {
+      signalOwn(family, 'SIGKILL');
+    }
+    // The pipes close only when the child has ended too.
+    await once(parent, 'close');
+  });
+});
+
+describe('report of the stream benchmark', () => {
+  const rounds = [figuresOf(1, 300), figuresOf(5_000), figuresOf(1_000), figuresOf(2_000)];
+  const results: Results = {
+    setup: '2 cores.',
+    systems: ['A', 'B'],
+    loads: ['bulk'],
+    measurements: [
+      ...rounds.map((figures, round) => ({ system: 'A', load: 'bulk' as const, round, figures })),
+      { system: 'B', load: 'bulk', round: 1, problem: 'timed out' },
+    ],
+  };
+
+  it('counts the warm-up only for memory, and lists failed loads', () => {
+    const text = renderStreams(results).replace(/ +/g, ' ');
+    expect(text).to.include(
+      '| bulk | A | 2,000 (1,000-5,000) | 12.3 (12.3-12.3) | 1.50 (1.50-1.50) | - | - |',
+    );
+    expect(text).to.include('A: 300 MiB');
+    expect(text).to.include('- B, round 1: bulk failed: timed out');
+  });
+
+  it('plots the median and the range, and no bar without a result', () => {
+    const script = streamsPlotScript(results, 'plot.svg');
+    expect(script).to.include('to 2000,0.38').and.include('arrow from 1000,0 to 5000,0');
+    expect(script).to.include('"no result" at 0,1');
+  });
+});
