@@ -2,6 +2,7 @@
 // one list for each duration and rounds to whole milliseconds. Here a heap defines the order, the monotonic clock decides when a timer is
 // due, and a single Node timer wakes the process.
 
+import { performance } from 'node:perf_hooks';
 import { type Clock, MAX_TIMER_MS, type Timer } from '@tidemark/core';
 
 interface Entry {
@@ -12,16 +13,15 @@ interface Entry {
   index: number;
 }
 
-type Wake =
-  | { readonly kind: 'timeout'; readonly dueMs: number; readonly handle: NodeJS.Timeout }
-  | { readonly kind: 'immediate'; readonly dueMs: number; readonly handle: NodeJS.Immediate };
-
 const NEVER: Timer = { cancel: () => undefined };
 
 export class NodeClock implements Clock {
   readonly #heap: Entry[] = [];
   #order = 0;
-  #wake: Wake | undefined;
+  #immediate: NodeJS.Immediate | undefined;
+  /** Stays set while immediates come and go, because replacing it is expensive. */
+  #timeout: NodeJS.Timeout | undefined;
+  #timeoutDueMs = Infinity;
   #running = false;
 
   wallMs(): number {
@@ -35,42 +35,49 @@ export class NodeClock implements Clock {
   setTimer(delayMs: number, callback: () => void): Timer {
     if (!(delayMs >= 0)) throw new RangeError(`the delay must be at least 0 ms, but is ${delayMs}`);
     if (delayMs === Infinity) return NEVER;
-    const dueMs = performance.now() + delayMs;
+    const nowMs = performance.now();
+    const dueMs = nowMs + delayMs;
     const entry: Entry = { dueMs, order: this.#order++, callback, index: this.#heap.length };
     this.#heap.push(entry);
     this.#up(entry);
-    this.#arm();
+    this.#arm(nowMs);
     return { cancel: () => this.#remove(entry) };
   }
 
   /** Schedules the next wake-up for the first entry, or cancels it if the heap is empty. */
-  #arm(): void {
+  #arm(nowMs?: number): void {
     if (this.#running) return;
     const first = this.#heap[0];
-    const wake = this.#wake;
-    if (wake !== undefined) {
-      // An early wake-up is harmless, because it only reschedules. Only a wake-up after the first entry's due time must be replaced.
-      if (first !== undefined && wake.dueMs <= first.dueMs) return;
-      if (wake.kind === 'timeout') clearTimeout(wake.handle);
-      else clearImmediate(wake.handle);
-      this.#wake = undefined;
+    if (first === undefined) {
+      clearTimeout(this.#timeout);
+      clearImmediate(this.#immediate);
+      this.#timeoutDueMs = Infinity;
+      this.#immediate = undefined;
+      return;
     }
-    if (first === undefined) return;
-    const { dueMs } = first;
-    const delayMs = dueMs - performance.now();
+    if (this.#immediate !== undefined) return;
+    const delayMs = first.dueMs - (nowMs ?? performance.now());
     // setTimeout waits at least 1 ms. A timer that is already due uses setImmediate instead.
-    this.#wake =
-      delayMs <= 0
-        ? { kind: 'immediate', dueMs, handle: setImmediate(this.#onWake) }
-        : {
-            kind: 'timeout',
-            dueMs,
-            handle: setTimeout(this.#onWake, Math.min(Math.ceil(delayMs), MAX_TIMER_MS)),
-          };
+    if (delayMs <= 0) this.#immediate = setImmediate(this.#onImmediate);
+    // An early wake-up is harmless, because it only reschedules. Only a wake-up after the first entry's due time must be replaced.
+    else if (first.dueMs < this.#timeoutDueMs) {
+      clearTimeout(this.#timeout);
+      this.#timeout = setTimeout(this.#onTimeout, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));
+      this.#timeoutDueMs = first.dueMs;
+    }
   }
 
-  readonly #onWake = (): void => {
-    this.#wake = undefined;
+  readonly #onImmediate = (): void => {
+    this.#immediate = undefined;
+    this.#runDue();
+  };
+
+  readonly #onTimeout = (): void => {
+    this.#timeoutDueMs = Infinity;
+    this.#runDue();
+  };
+
+  #runDue(): void {
     // Timers set by these callbacks run in the next turn. Otherwise a chain of timers could block the event loop.
     const nowMs = performance.now();
     const newest = this.#order;
@@ -87,7 +94,7 @@ export class NodeClock implements Clock {
       this.#running = false;
       this.#arm();
     }
-  };
+  }
 
   /** Idempotent. */
   #remove(entry: Entry): void {
