@@ -5,7 +5,7 @@
 
 import { isTopicName, type TopicName } from './ids.ts';
 import { decodeUtf8Strict, encodeUtf8 } from './utf8.ts';
-import { UuidCache } from './uuid-cache.ts';
+import { uuidCache } from './uuid-cache.ts';
 
 /** Thrown by readers. Decoders of complete records convert it to a `Failure`. */
 export class MalformedRecord extends Error {
@@ -16,14 +16,15 @@ export class MalformedRecord extends Error {
 const MAX_HEAP_BYTES = 64;
 /** In UTF-16 units. Up to this size the length prefix is one byte. */
 const MAX_SHORT_TEXT = 0x7f;
+const NO_BYTES = new Uint8Array(0);
 
 export class FieldWriter {
   #bytes: Uint8Array;
   #size = 0;
 
-  /** `capacityBytes`: initial capacity. The buffer grows if needed. */
-  constructor(capacityBytes = MAX_HEAP_BYTES) {
-    this.#bytes = new Uint8Array(capacityBytes);
+  /** `capacity`: the initial buffer, or its size in bytes. A larger one is allocated if needed. */
+  constructor(capacity: number | Uint8Array = MAX_HEAP_BYTES) {
+    this.#bytes = typeof capacity === 'number' ? new Uint8Array(capacity) : capacity;
   }
 
   /** Number of bytes written so far. */
@@ -69,7 +70,7 @@ export class FieldWriter {
     // A view would move the contents to a separate buffer.
     if (this.#bytes.length <= MAX_HEAP_BYTES) return this.finish();
     const bytes = this.#bytes.subarray(0, this.#size);
-    this.#bytes = new Uint8Array(0);
+    this.#bytes = NO_BYTES;
     this.#size = 0;
     return bytes;
   }
@@ -233,15 +234,12 @@ export const topicName: FieldCodec<TopicName> = {
   },
 };
 
-/** Shared by all codecs, so that a UUID from different messages is the same string. */
-const uuids = new UuidCache();
-
 /** A UUID: 16 bytes in binary form, text form in memory. */
 export function uuid<T extends string>(): FieldCodec<T> {
   return {
     values: { kind: 'uuid' },
-    write: (writer, value) => writer.bytes(uuids.bytes(value)),
-    read: (reader) => uuids.text(reader.word(), reader.word(), reader.word(), reader.word()) as T,
+    write: (writer, value) => writer.bytes(uuidCache.bytes(value)),
+    read: (reader) => uuidCache.text(reader.word(), reader.word(), reader.word(), reader.word()) as T,
   };
 }
 

@@ -56,6 +56,7 @@ export * from './coordinator/timeline.ts';
 export * from './coordinator/write-errors.ts';
 export * from './buffer-pool.ts';
 export * from './errors.ts';
+export { uuidCache } from './uuid-cache.ts';
 export * from './expiration-header.ts';
 export * from './field-codec.ts';
 export * from './hosts.ts';

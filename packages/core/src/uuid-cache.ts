@@ -42,3 +42,6 @@ export class UuidCache {
     return bytes;
   }
 }
+
+/** Shared by all codecs, so that a UUID from different messages is the same string. */
+export const uuidCache = new UuidCache();

@@ -4,6 +4,7 @@
 
 import {
   type BrokerEpoch,
+  type BufferPool,
   type Clock,
   type DirectoryLock,
   type Disk,
@@ -167,6 +168,10 @@ export class LogFolder {
   /** Memory used by the tail caches, in bytes. */
   get tailBytes(): number {
     return this.#context.tailBudget.usedBytes;
+  }
+
+  get buffers(): BufferPool {
+    return this.#context.buffers;
   }
 
   /** Unwritten bytes of all partitions. */

@@ -267,10 +267,17 @@ function readLeader(reader: FieldReader): LeaderMessage {
   return { type: 'leader', session, sequence, answers };
 }
 
-/** Returns the parts of the encoded message. Large batches are not copied. The first part starts with `prefixBytes` zero bytes for the caller to fill in. */
-export function encodeSessionMessage(message: SessionMessage, prefixBytes = 0): readonly Uint8Array[] {
+/**
+ * Returns the parts of the encoded message. Large batches are not copied. The first part starts with `prefixBytes` zero bytes for the caller to fill in.
+ * `allocate` is called once, for the memory of the other fields.
+ */
+export function encodeSessionMessage(
+  message: SessionMessage,
+  prefixBytes = 0,
+  allocate = (bytes: number): Uint8Array => new Uint8Array(bytes),
+): readonly Uint8Array[] {
   const insertions: Insertion[] = [];
-  const writer = new FieldWriter(capacityFor(message) + prefixBytes);
+  const writer = new FieldWriter(allocate(capacityFor(message) + prefixBytes));
   for (let at = 0; at < prefixBytes; at++) writer.byte(0);
   writer.unsigned(VERSION);
   switch (message.type) {

@@ -192,6 +192,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.#exchange = new ReplicaExchange({
       brokerEpoch,
       clock,
+      buffers: options.folder.buffers,
       channel: options.peers,
       quota: this.#quotas.leader,
       settings: replication,

@@ -10,7 +10,7 @@ import {
   type Offset,
   type PartitionIndex,
 } from '@tidemark/core';
-import { decodeSessionMessage, type FollowerMessage, type SlotAnswer } from '@tidemark/replication';
+import type { FollowerMessage, SlotAnswer } from '@tidemark/replication';
 import { FollowerFetchSession } from '../src/replica/follower-fetch-session.ts';
 import type { FollowingReplica } from '../src/replica/following-replica.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -46,9 +46,8 @@ function scene() {
       },
     },
     send: (message) => {
-      const decoded = decodeSessionMessage(Buffer.concat(message).subarray(1));
-      if (!decoded.ok || decoded.message.type !== 'follower') throw new Error("not a follower's message");
-      sent.push(decoded.message);
+      if (message.type !== 'follower') throw new Error("not a follower's message");
+      sent.push(message);
       return true;
     },
     onError: (cause) => {

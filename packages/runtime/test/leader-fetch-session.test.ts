@@ -10,7 +10,6 @@ import {
   type Offset,
   type PartitionIndex,
 } from '@tidemark/core';
-import { decodeSessionMessage } from '@tidemark/replication';
 import { LeaderFetchSession } from '../src/replica/leader-fetch-session.ts';
 import type { LeadingReplica } from '../src/replica/leading-replica.ts';
 import { ReplicationQuota } from '../src/replica/replication-quota.ts';
@@ -62,9 +61,8 @@ function scene() {
       },
     },
     send: (message) => {
-      const decoded = decodeSessionMessage(Buffer.concat(message).subarray(1));
-      if (!decoded.ok || decoded.message.type !== 'leader') throw new Error("not a leader's message");
-      const batches = decoded.message.answers.filter(({ answer }) => answer.type === 'batches');
+      if (message.type !== 'leader') throw new Error("not a leader's message");
+      const batches = message.answers.filter(({ answer }) => answer.type === 'batches');
       if (batches.length > 0) sentBatches.push(nowMs);
       return true;
     },

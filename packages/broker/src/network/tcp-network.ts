@@ -141,7 +141,8 @@ export class TcpNetwork implements Network {
     const link = new PeerLink({
       ...{ self, to, endpoint, clock, maxQueuedBytes, secure, onProblem, silenceMs: this.#silenceMs },
       hosts: this.#hosts,
-      schedule: this.#schedule,
+      // Fetch sessions have already collected their messages for a turn.
+      schedule: lane === 'bulk' ? (own) => process.nextTick(() => own.flush()) : this.#schedule,
       onRefused: () => this.#refusalListener?.(to),
     });
     this.#links[lane].set(to, link);

@@ -3,7 +3,6 @@
 
 import { type BrokerEpoch, DeadlineTimer, type Offset } from '@tidemark/core';
 import {
-  encodeSessionMessage,
   FollowerSession,
   type AskedPosition,
   type FetchAnswer,
@@ -122,7 +121,7 @@ export class FollowerFetchSession {
       const message = this.#session.takeMessage(this.#now);
       if (message === undefined) break;
       // If the message is lost, the leader detects the gap with the next one.
-      this.#options.send(encodeSessionMessage(message, 1));
+      this.#options.send(message);
     }
     this.#arm();
   }

@@ -134,7 +134,10 @@ export class FollowingReplica {
     const step = this.#machine.answered(
       asked,
       {
-        ...answer,
+        type: 'batches',
+        baseOffset: answer.baseOffset,
+        highWatermark: answer.highWatermark,
+        logStartOffset: answer.logStartOffset,
         isIntact: last !== undefined,
         firstGap:
           checked.ok && !context.doLeadersCheckPurges()

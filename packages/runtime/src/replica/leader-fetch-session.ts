@@ -16,7 +16,6 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import {
-  encodeSessionMessage,
   LeaderSession,
   type Acknowledgement,
   type FetchAsk,
@@ -66,7 +65,7 @@ export interface EndOptions {
   readonly settings: ReplicationSettings;
   readonly clock: DeadlineClock;
   /** Returns false if the message was dropped. */
-  readonly send: (message: readonly Uint8Array[]) => boolean;
+  readonly send: (message: SessionMessage) => boolean;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
@@ -125,7 +124,7 @@ export class LeaderFetchSession {
     const received = this.#session.receive(message, this.#now);
     const { id } = this.#session;
     if (id?.number !== before?.number || id?.brokerEpoch !== before?.brokerEpoch) this.#early.clear();
-    if (received.reset !== undefined) this.#send(received.reset);
+    if (received.reset !== undefined) this.#options.send(received.reset);
     for (const replica of received.ended) replica.notServedBy(this);
     for (const slot of message.unsubscribed) this.#early.delete(slot);
     for (const { partition: replica, brokerEpoch, leaderEpoch, endOffset } of received.acknowledged) {
@@ -249,7 +248,7 @@ export class LeaderFetchSession {
       const message = this.#session.takeMessage(this.#now);
       if (message === undefined) return;
       // The message is lost and the follower will notice a gap, so reset the session now.
-      if (this.#send(message)) {
+      if (this.#options.send(message)) {
         if (message.answers.some(({ answer }) => answer.type === 'batches')) {
           this.#heldUntilMs = this.#now + HOLD_MS;
         }
@@ -314,10 +313,6 @@ export class LeaderFetchSession {
   #end(): void {
     for (const replica of this.#session.close()) replica.notServedBy(this);
     this.#early.clear();
-  }
-
-  #send(message: SessionMessage): boolean {
-    return this.#options.send(encodeSessionMessage(message, 1));
   }
 
   #arm(): void {

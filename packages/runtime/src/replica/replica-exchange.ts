@@ -2,14 +2,16 @@
 // brokers and direction, regardless of the number of shared partitions.
 
 import {
-  MAX_TIMER_MS,
-  TidemarkError,
   type BrokerEpoch,
   type BrokerId,
+  type BufferPool,
   type Clock,
+  MAX_TIMER_MS,
   type NodeId,
+  releaseBytes,
+  TidemarkError,
 } from '@tidemark/core';
-import { decodeSessionMessage } from '@tidemark/replication';
+import { decodeSessionMessage, encodeSessionMessage, type SessionMessage } from '@tidemark/replication';
 import type { PeerChannel } from '../peer-router.ts';
 import { FollowerFetchSession } from './follower-fetch-session.ts';
 import { LeaderFetchSession, type EndOptions, type LeaderLookup } from './leader-fetch-session.ts';
@@ -19,6 +21,7 @@ import type { ReplicationSettings } from './replication-settings.ts';
 export interface ReplicaExchangeOptions {
   readonly brokerEpoch: BrokerEpoch;
   readonly clock: Clock;
+  readonly buffers: BufferPool;
   readonly channel: PeerChannel;
   readonly settings: ReplicationSettings;
   readonly find: LeaderLookup;
@@ -89,8 +92,17 @@ export class ReplicaExchange {
     return end;
   }
 
+  #send(peer: BrokerId, message: SessionMessage): boolean {
+    const { buffers, channel } = this.#options;
+    let fields!: Uint8Array;
+    const parts = encodeSessionMessage(message, 1, (bytes) => (fields = buffers.acquire(bytes)));
+    const isSent = channel.sendBulk(peer as number as NodeId, parts);
+    releaseBytes(fields);
+    return isSent;
+  }
+
   #endOptions(peer: BrokerId): EndOptions {
-    const { clock, channel, settings, onError } = this.#options;
+    const { clock, settings, onError } = this.#options;
     return {
       peer,
       settings,
@@ -98,7 +110,7 @@ export class ReplicaExchange {
         monotonicMs: () => clock.monotonicMs(),
         setTimer: (delayMs, callback) => clock.setTimer(Math.min(delayMs, MAX_TIMER_MS), callback),
       },
-      send: (message) => channel.sendBulk(peer as number as NodeId, message),
+      send: (message) => this.#send(peer, message),
       onError,
     };
   }
