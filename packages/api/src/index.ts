@@ -18,3 +18,4 @@ export { forwardedRequests, runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
 export { checkDuplicates } from './requests/duplicates.ts';
+export { mayRepeatPartition } from './requests/partitions.ts';

@@ -46,8 +46,8 @@ async function answered(key: number, version: number, run: () => Promise<object>
     config: { isSet: () => false },
   };
   const call = { version, run, caller, context, software: { name: '' } } as unknown as KafkaCall;
-  const response = await handler
-    .handle(call, request)
+  const response = await Promise.resolve()
+    .then(() => handler.handle(call, request))
     .catch((thrown: unknown) => handler.refuse(request, thrownDetail(thrown as TidemarkError), version));
   const writer = new WireWriter();
   handler.api.response.write(writer, version, response);

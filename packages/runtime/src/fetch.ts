@@ -146,7 +146,7 @@ export class FetchPath {
     { found, missing, maxBytes: taken }: Targets,
     { isolationLevel, maxBytes, lease }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
-    if (!(await this.#responses.take(taken))) {
+    if (!this.#responses.tryTake(taken) && !(await this.#responses.take(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
     }
     const outcomes = missing.slice();

@@ -175,7 +175,8 @@ export async function afterEmptyBatches(
 
 /** Whether there are batches, all without records. */
 export function isWithoutRecords(outcome: FetchOutcome): boolean {
-  if (outcome.parts.length === 0) return false;
+  const first = outcome.parts[0];
+  if (first === undefined || batchRecordCount(first) > 0) return false;
   for (const batch of batchesIn(outcome)) if (batchRecordCount(batch) > 0) return false;
   return true;
 }

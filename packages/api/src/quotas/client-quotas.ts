@@ -92,7 +92,6 @@ export class ClientQuotas {
   }
 
   of({ principal, clientId }: Caller): CallerQuotas {
-    const user = principal.replace(/^User:/, '');
     // Caches the lookup until the quotas change, because a stream checks its quotas several times for each message.
     let seen: AccessImage['quotas'] | undefined;
     let found: Partial<Record<QuotaName, FoundQuota | 'none'>> = {};
@@ -103,7 +102,8 @@ export class ClientQuotas {
         seen = access.quotas;
         found = {};
       }
-      const quota = (found[name] ??= findQuota(access, name, user, clientId) ?? 'none');
+      const quota = (found[name] ??=
+        findQuota(access, name, principal.replace(/^User:/, ''), clientId) ?? 'none');
       return quota === 'none' ? undefined : this.#bucket(name, quota);
     };
     const waitMs = (name: QuotaName): number => bucket(name)?.waitMs(this.#clock.monotonicMs()) ?? 0;

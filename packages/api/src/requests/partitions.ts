@@ -102,13 +102,7 @@ export async function answerPartitions<Wire extends WirePartition, Domain, Resul
   run: (accepted: readonly Domain[]) => Promise<readonly Result[]> | readonly Result[],
   answer: (wire: Wire, result: Result | Failure) => Answer,
 ): Promise<Answer[]> {
-  const counts = new Map<string, number>();
-  if (wires.length > 1) {
-    for (const wire of wires) {
-      const key = `${wire.topicId === '' ? wire.topic : wire.topicId}/${wire.partition}`;
-      counts.set(key, (counts.get(key) ?? 0) + 1);
-    }
-  }
+  const counts = mayRepeatPartition(wires) ? countByPartition(wires) : undefined;
   const accepted: Domain[] = [];
   const outcomes: (Failure | undefined)[] = [];
   for (const wire of wires) {
@@ -124,15 +118,39 @@ export async function answerPartitions<Wire extends WirePartition, Domain, Resul
   return wires.map((wire, at) => answer(wire, outcomes[at] ?? results[next++]!));
 }
 
+/** Up to this many partitions are compared in pairs, which is cheaper than building their keys. */
+const MAX_COMPARED = 16;
+
+const topicOf = ({ topic, topicId }: WirePartition): string => (topicId === '' ? topic : topicId);
+const keyOf = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
+
+/** False only if all partitions are different. Always true for long lists. */
+export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
+  if (wires.length > MAX_COMPARED) return true;
+  for (let at = 1; at < wires.length; at++) {
+    const wire = wires[at]!;
+    for (let before = 0; before < at; before++) {
+      if (wires[before]!.partition === wire.partition && topicOf(wires[before]!) === topicOf(wire))
+        return true;
+    }
+  }
+  return false;
+}
+
+function countByPartition(wires: readonly WirePartition[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const key of wires.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return counts;
+}
+
 function checkOne<Wire extends WirePartition, Domain>(
   wire: Wire,
-  counts: ReadonlyMap<string, number>,
+  counts: ReadonlyMap<string, number> | undefined,
   check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
 ): Checked<Domain> {
   const address = checkAddress(wire);
   if ('ok' in address) return address;
-  const key = `${wire.topicId === '' ? wire.topic : wire.topicId}/${wire.partition}`;
-  if ((counts.get(key) ?? 1) > 1) {
+  if ((counts?.get(keyOf(wire)) ?? 1) > 1) {
     return failure(
       'INVALID_REQUEST',
       `the request contains partition ${wire.partition} of ${wire.topic || wire.topicId} more than once`,

@@ -1,13 +1,20 @@
 // Fetch. `FetchSessionCache` adds the partitions that the client has named in earlier requests of its session.
 
-import { requests } from '@tidemark/api';
+import { mayRepeatPartition, requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type { FetchAnswer, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
 import { fetch } from '../messages/fetch.ts';
 import { byTopic, errorCode, errorCodeWithout, serve } from '../server/handler.ts';
+import type { RequestOf } from '../wire/api.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
-import { checkEpochs, namesEpoch, OUT_OF_RANGE, type FetchResult } from './diverging-epochs.ts';
+import {
+  checkEpochs,
+  type FetchedPartition,
+  type FetchResult,
+  namesEpoch,
+  OUT_OF_RANGE,
+} from './diverging-epochs.ts';
 import { partitionError } from './partition-error.ts';
 import { lastOfEach, partitionKey } from './repeats.ts';
 
@@ -39,18 +46,21 @@ const partitionAnswer = (isCommitted: boolean, version: number) => (result: Fetc
   logStartOffset: result.logStartOffset,
   divergingEpoch: result.divergingEpoch,
   abortedTransactions: isCommitted ? abortedAnswer(result) : null,
-  ...(result.currentLeader === undefined ? {} : { currentLeader: result.currentLeader }),
+  currentLeader: result.currentLeader,
   records: result.parts,
 });
 
-const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
-
-export const fetchHandler = serve(fetch, {
-  async handle({ context, run, version, fetchSessions }, request) {
-    const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
-    const now = (): number => context.clock.monotonicMs();
-    const named = request.topics.flatMap(({ topic, topicId, partitions: wanted }) =>
-      wanted.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes }) => ({
+function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
+  const named: FetchedPartition[] = [];
+  for (const { topic, topicId, partitions } of topics) {
+    for (const {
+      partition,
+      currentLeaderEpoch,
+      fetchOffset,
+      lastFetchedEpoch,
+      partitionMaxBytes,
+    } of partitions) {
+      named.push({
         topic,
         topicId,
         partition,
@@ -60,9 +70,19 @@ export const fetchHandler = serve(fetch, {
         lastFetchedEpoch,
         partitionMaxBytes: Math.max(1, partitionMaxBytes),
         positionId: 0,
-      })),
-    );
-    const partitions = lastOfEach(named, partitionKey);
+      });
+    }
+  }
+  return mayRepeatPartition(named) ? lastOfEach(named, partitionKey) : named;
+}
+
+const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
+
+export const fetchHandler = serve(fetch, {
+  async handle({ context, run, version, fetchSessions }, request) {
+    const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
+    const now = (): number => context.clock.monotonicMs();
+    const partitions = partitionsOf(request);
     const forgotten = request.forgottenTopicsData.flatMap(({ topic, topicId, partitions: indexes }) =>
       indexes.map((partition) => ({ topic, topicId, partition })),
     );

@@ -18,6 +18,7 @@ export function leaderEndpoints(
   { metadata, listenerName }: BrokerContext,
   results: readonly Led[],
 ): NodeEndpoint[] {
+  if (results.every(({ currentLeader }) => currentLeader === undefined)) return [];
   const ids = new Set(
     results.flatMap(({ currentLeader }) => (currentLeader === undefined ? [] : [currentLeader.leaderId])),
   );

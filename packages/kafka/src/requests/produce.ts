@@ -1,6 +1,6 @@
 // Produce. The connection passes these requests to the same stream as gRPC producers.
 
-import type { BrokerContext } from '@tidemark/api';
+import { type BrokerContext, mayRepeatPartition } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type {
   ProduceAnswer,
@@ -26,16 +26,19 @@ const ADDS_PARTITIONS = 12;
 
 /** If a request names a partition twice, Kafka drops all but the last batch without an error. Here all of them are appended, in order. */
 function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitionOutput[] {
-  const partitions = topicData.flatMap(({ name, topicId, partitionData }) =>
-    partitionData.map(({ index, records }) => ({
-      topic: name,
-      topicId,
-      partition: index,
-      batches: records ?? new Uint8Array(0),
-      records: [],
-    })),
-  );
-  if (partitions.length === 1) return partitions;
+  const partitions: ProducePartitionOutput[] = [];
+  for (const { name, topicId, partitionData } of topicData) {
+    for (const { index, records } of partitionData) {
+      partitions.push({
+        topic: name,
+        topicId,
+        partition: index,
+        batches: records ?? new Uint8Array(0),
+        records: [],
+      });
+    }
+  }
+  if (!mayRepeatPartition(partitions)) return partitions;
   return byTopic(partitions, partitionKey, ({ batches }) => batches).map(({ first, partitions: parts }) =>
     parts.length === 1 ? first : { ...first, batches: Buffer.concat(parts) },
   );
@@ -95,7 +98,7 @@ export function produceResponse(
       logStartOffset: result.logStartOffset,
       recordErrors: result.invalidRecords?.map((batchIndex) => ({ batchIndex })) ?? [],
       errorMessage: result.error?.message ?? null,
-      ...(result.currentLeader === undefined ? {} : { currentLeader: result.currentLeader }),
+      currentLeader: result.currentLeader,
     }),
   );
   return {

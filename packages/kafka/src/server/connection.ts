@@ -13,7 +13,7 @@ import {
   type OnDenied,
   type StreamHandler,
 } from '@tidemark/api';
-import { releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
+import { releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
@@ -40,7 +40,7 @@ import { skipTagged } from '../wire/schema.ts';
 import { WireWriter } from '../wire/writer.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
-import { Frames } from './frames.ts';
+import { Frames, LENGTH_BYTES } from './frames.ts';
 import type { Handler, KafkaCall } from './handler.ts';
 import { itemLimit } from './item-limit.ts';
 import type { SaslSession } from './sasl.ts';
@@ -58,6 +58,8 @@ const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, meta
  */
 const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
+/** Most responses fit, without their large batches. Not for Produce, because many of its responses can be unread. */
+const RESPONSE_BUFFER_BYTES = 16 * 1024;
 /** Maximum length of a client id in characters. Longer ids are truncated. */
 const MAX_CLIENT_ID = 255;
 const WITHDRAWN = errorDetail(
@@ -117,6 +119,7 @@ export class Connection implements Received {
   /** Opened with the first Produce request, when the client has authenticated. */
   #producer: ProducerStream | undefined;
   #clientId = '';
+  #caller: Caller;
   readonly #software = { name: '' };
   /** A request other than Produce is being handled, or its response is being sent. */
   #isBusy = false;
@@ -136,6 +139,7 @@ export class Connection implements Received {
   constructor(options: ConnectionOptions) {
     this.#options = options;
     this.#stream = options.stream;
+    this.#caller = options.caller;
     this.address = options.caller.host;
     this.#frames = new Frames(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
@@ -151,7 +155,10 @@ export class Connection implements Received {
 
   get caller(): Caller {
     const principal = this.#options.sasl?.principal ?? this.#options.caller.principal;
-    return { ...this.#options.caller, principal, clientId: this.#clientId };
+    if (principal !== this.#caller.principal || this.#clientId !== this.#caller.clientId) {
+      this.#caller = { ...this.#caller, principal, clientId: this.#clientId };
+    }
+    return this.#caller;
   }
 
   get isOver(): boolean {
@@ -333,7 +340,9 @@ export class Connection implements Received {
     const slot = this.#busySlot();
     try {
       const { authBytes } = await sasl.next(message);
-      this.#respond(slot, authBytes.length, authBytes.length === 0 ? [] : [authBytes]);
+      const writer = frameWriter();
+      writer.bytes(authBytes);
+      this.#respond(slot, writer);
     } catch (thrown) {
       this.fail(thrown);
     }
@@ -348,12 +357,22 @@ export class Connection implements Received {
       call.end();
     });
     try {
-      const response = await handler
-        .handle(this.#kafkaCall(header, call), request)
-        .catch((thrown: unknown) => {
-          return handler.refuse(request, detailOf(thrown), header.apiVersion);
-        });
-      this.#answer(slot, handler, header, response);
+      let response: unknown;
+      try {
+        response = await handler.handle(this.#kafkaCall(header, call), request);
+      } catch (thrown) {
+        response = handler.refuse(request, detailOf(thrown), header.apiVersion);
+      }
+      if (this.#isOver) return;
+      const bytes = this.#options.received.buffers.acquire(RESPONSE_BUFFER_BYTES);
+      call.onEnd(() => releaseBytes(bytes));
+      this.#answer(
+        slot,
+        handler,
+        header,
+        response,
+        Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length),
+      );
     } catch (thrown) {
       this.fail(thrown);
     }
@@ -362,8 +381,14 @@ export class Connection implements Received {
   #kafkaCall({ apiVersion }: Header, call: Call): KafkaCall {
     const { context, onDenied, sasl, fetchSessions, shareSessions } = this.#options;
     return {
-      ...{ context, sasl, fetchSessions, shareSessions, connection: this, software: this.#software },
-      ...{ caller: call.caller, version: apiVersion },
+      context,
+      sasl,
+      fetchSessions,
+      shareSessions,
+      connection: this,
+      software: this.#software,
+      caller: call.caller,
+      version: apiVersion,
       run: (definition, request) =>
         runRequest(context, definition as never, request, call, onDenied) as Promise<never>,
     };
@@ -375,18 +400,23 @@ export class Connection implements Received {
     return slot;
   }
 
-  #answer(slot: Slot, { api }: Handler, { apiVersion, correlationId }: Header, response: unknown): void {
+  #answer(
+    slot: Slot,
+    { api }: Handler,
+    { apiVersion, correlationId }: Header,
+    response: unknown,
+    buffer?: Buffer,
+  ): void {
     if (this.#isOver) return;
-    const writer = new WireWriter();
+    const writer = frameWriter(buffer);
     responseHeader.write(writer, responseHeaderVersion(api, apiVersion), { correlationId });
     api.response.write(writer, apiVersion, response);
-    this.#respond(slot, writer.length, writer.finish());
+    this.#respond(slot, writer);
   }
 
-  #respond(slot: Slot, bytes: number, parts: readonly Uint8Array[]): void {
-    const length = Buffer.allocUnsafe(4);
-    length.writeInt32BE(bytes);
-    slot.parts = [length, ...parts];
+  #respond(slot: Slot, writer: WireWriter): void {
+    slot.parts = writer.finish();
+    writeInt32(slot.parts[0]!, 0, writer.length - LENGTH_BYTES);
     this.#send();
   }
 
@@ -460,7 +490,7 @@ export class Connection implements Received {
 class RequestCall implements Call {
   readonly traceParent = undefined;
   readonly caller: Caller;
-  readonly requestId: string;
+  readonly #correlationId: number;
   readonly #connection: Connection;
   readonly #listeners: (() => void)[] = [];
   readonly #nextListeners: (() => void)[] = [];
@@ -470,7 +500,11 @@ class RequestCall implements Call {
   constructor(connection: Connection, { correlationId }: Header) {
     this.#connection = connection;
     this.caller = connection.caller;
-    this.requestId = `${correlationId}`;
+    this.#correlationId = correlationId;
+  }
+
+  get requestId(): string {
+    return `${this.#correlationId}`;
   }
 
   readonly end = (): void => {
@@ -500,6 +534,13 @@ class RequestCall implements Call {
   reset(): void {
     this.#connection.destroy();
   }
+}
+
+/** Returns a writer that begins with room for the length of its message. */
+function frameWriter(buffer?: Buffer): WireWriter {
+  const writer = new WireWriter(buffer);
+  writer.int32(0);
+  return writer;
 }
 
 /** Throws errors that are bugs. */

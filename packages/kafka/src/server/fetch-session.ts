@@ -6,6 +6,7 @@ import type { FetchedPartition, FetchResult } from '../requests/diverging-epochs
 
 /** What the client wants to read from a partition, and the offsets that it received last. */
 interface SessionPartition extends FetchedPartition {
+  readonly key: string;
   highWatermark: number;
   logStartOffset: number;
 }
@@ -45,9 +46,7 @@ export class FetchSession {
   update(changed: readonly FetchedPartition[], forgotten: readonly PartitionReference[]): void {
     for (const wanted of changed) {
       const key = keyOf(wanted);
-      const known = this.#partitions.get(key);
-      if (known !== undefined) Object.assign(known, wanted);
-      else this.#partitions.set(key, newPartition(wanted));
+      this.#partitions.set(key, newPartition(key, wanted, this.#partitions.get(key)));
     }
     for (const reference of forgotten) this.#partitions.delete(keyOf(reference));
   }
@@ -57,16 +56,22 @@ export class FetchSession {
    * each partition, in the same order.
    */
   rotate(partitions: readonly SessionPartition[], results: readonly FetchResult[]): void {
+    if (results.every(({ sizeBytes }) => sizeBytes > 0)) return;
     for (const [at, partition] of partitions.entries()) {
       if (results[at]!.sizeBytes === 0) continue;
-      const key = keyOf(partition);
+      const { key } = partition;
       if (this.#partitions.delete(key)) this.#partitions.set(key, partition);
     }
   }
 }
 
 /** Without a spread, which would double the memory. */
-const newPartition = (wanted: FetchedPartition): SessionPartition => ({
+const newPartition = (
+  key: string,
+  wanted: FetchedPartition,
+  known: SessionPartition | undefined,
+): SessionPartition => ({
+  key,
   topic: wanted.topic,
   topicId: wanted.topicId,
   partition: wanted.partition,
@@ -75,8 +80,8 @@ const newPartition = (wanted: FetchedPartition): SessionPartition => ({
   lastFetchedEpoch: wanted.lastFetchedEpoch ?? -1,
   partitionMaxBytes: wanted.partitionMaxBytes,
   positionId: wanted.positionId,
-  highWatermark: -1,
-  logStartOffset: -1,
+  highWatermark: known?.highWatermark ?? -1,
+  logStartOffset: known?.logStartOffset ?? -1,
 });
 
 /**

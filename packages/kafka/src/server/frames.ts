@@ -4,7 +4,7 @@ import { BufferPool, releaseBytes } from '@tidemark/core';
 import { FrameAssembler } from '@tidemark/rpc';
 import { WireError } from '../wire/reader.ts';
 
-const LENGTH_BYTES = 4;
+export const LENGTH_BYTES = 4;
 /** Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny packets. */
 const CHUNK_OVERHEAD_BYTES = 256;
 

@@ -31,7 +31,8 @@ export interface KafkaCall {
 
 export interface Handler {
   readonly api: Api<unknown, unknown>;
-  handle(call: KafkaCall, request: unknown): Promise<unknown>;
+  /** Returns the response or a promise of it. May throw. */
+  handle(call: KafkaCall, request: unknown): unknown;
   /** The response if the request fails as a whole, for example because the client may not alter the cluster. */
   refuse(request: unknown, error: WireError, version: number): unknown;
 }
@@ -44,11 +45,7 @@ export function serve<Request, Response>(
     refuse(request: Request, error: WireError, version: number): Response;
   },
 ): Handler {
-  const served = {
-    ...{ api, refuse: handler.refuse.bind(handler) },
-    // Turns thrown errors into rejections.
-    handle: async (call: KafkaCall, request: Request) => handler.handle(call, request),
-  };
+  const served = { api, handle: handler.handle.bind(handler), refuse: handler.refuse.bind(handler) };
   return served as unknown as Handler;
 }
 
@@ -61,6 +58,11 @@ export function byTopic<Item, Partition>(
   topicOf: (item: Item) => string,
   partitionOf: (item: Item) => Partition,
 ): readonly { readonly topic: string; readonly first: Item; readonly partitions: readonly Partition[] }[] {
+  const first = items[0];
+  if (first === undefined) return [];
+  const only = topicOf(first);
+  if (items.every((item) => topicOf(item) === only))
+    return [{ topic: only, first, partitions: items.map((item) => partitionOf(item)) }];
   const topics = new Map<string, { topic: string; first: Item; partitions: Partition[] }>();
   for (const item of items) {
     const topic = topicOf(item);

@@ -39,7 +39,8 @@ export class SocketStream implements ByteStream {
   }
 
   write(messages: readonly OutgoingMessage[]): void {
-    this.#socket.cork();
+    const isGathered = messages.length > 1 || messages[0]?.parts.length !== 1;
+    if (isGathered) this.#socket.cork();
     for (const { parts, taken } of messages) {
       const last = parts.length - 1;
       for (const [at, part] of parts.entries()) {
@@ -50,7 +51,7 @@ export class SocketStream implements ByteStream {
         } else this.#socket.write(part);
       }
     }
-    this.#socket.uncork();
+    if (isGathered) this.#socket.uncork();
   }
 
   end(): void {

@@ -1,7 +1,7 @@
 // Reads Kafka's primitive types from a received message. Every length and count is checked against the remaining bytes before anything is
 // allocated.
 
-import { decodeUtf8Strict } from '@tidemark/core';
+import { decodeUtf8Strict, readInt16, readInt32, readInt64, uuidCache } from '@tidemark/core';
 
 /** The message is malformed. The connection cannot be used any further, because the meaning of its bytes is unknown. */
 export class WireError extends Error {
@@ -26,6 +26,8 @@ const DEFAULT_LIMIT: ItemLimit = { max: MAX_ITEMS, numberWeight: 1 };
 export const ZERO_UUID = 'A'.repeat(22);
 
 const TWO_TO_32 = 2 ** 32;
+/** Messages with more elements bypass the cache of UUIDs, because a miss is expensive. */
+const MAX_CACHED_ITEMS = 100;
 
 export class WireReader {
   readonly #bytes: Buffer;
@@ -60,7 +62,7 @@ export class WireReader {
   }
 
   int16(): number {
-    return this.#bytes.readInt16BE(this.#take(2));
+    return readInt16(this.#bytes, this.#take(2));
   }
 
   uint16(): number {
@@ -68,7 +70,7 @@ export class WireReader {
   }
 
   int32(): number {
-    return this.#bytes.readInt32BE(this.#take(4));
+    return readInt32(this.#bytes, this.#take(4));
   }
 
   uint32(): number {
@@ -81,7 +83,7 @@ export class WireReader {
    */
   int64(): number {
     const at = this.#take(8);
-    const value = this.#bytes.readInt32BE(at) * TWO_TO_32 + this.#bytes.readUInt32BE(at + 4);
+    const value = readInt64(this.#bytes, at);
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
@@ -108,7 +110,16 @@ export class WireReader {
   /** Returns 22 characters of base64url, or an empty string for the zero UUID. */
   uuid(): string {
     const at = this.#take(16);
-    const text = this.#bytes.toString('base64url', at, at + 16);
+    const bytes = this.#bytes;
+    const text =
+      this.#items.count > MAX_CACHED_ITEMS
+        ? bytes.toString('base64url', at, at + 16)
+        : uuidCache.text(
+            bytes.readInt32LE(at),
+            bytes.readInt32LE(at + 4),
+            bytes.readInt32LE(at + 8),
+            bytes.readInt32LE(at + 12),
+          );
     return text === ZERO_UUID ? '' : text;
   }
 

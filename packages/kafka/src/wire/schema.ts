@@ -12,12 +12,8 @@
 // every struct ends with tagged fields (KIP-482).
 
 import { WireError, type WireReader } from './reader.ts';
+import { type Codec, structCodec } from './struct-codec.ts';
 import { WireWriter } from './writer.ts';
-
-interface Codec<Received, Sent> {
-  readonly read: (reader: WireReader) => Received;
-  readonly write: (writer: WireWriter, value: Sent) => void;
-}
 
 /** Builds the codec of a type for one version. `isNullable` is only true for strings, bytes, arrays and structs. */
 type CodecOf<Received, Sent> = (
@@ -327,22 +323,23 @@ export function struct<F extends AnyFields>(fields: F): Field<Received<F>, Sent<
   );
   const codecOf = (version: number, isFlexible: boolean): Codec<Received<F>, Sent<F>> => {
     const all = compile(fields, version, isFlexible);
-    const plain = all.filter(({ tag }) => tag === undefined);
+    const plain = structCodec(
+      Object.keys(fields).map((name) => ({
+        name,
+        absent: absent[name],
+        codec: all.find((each) => each.name === name && each.tag === undefined)?.codec,
+      })),
+    );
     const tagged = all.filter(({ tag }) => tag !== undefined).sort((a, b) => a.tag! - b.tag!);
     return {
       read: (reader) => {
-        const value = { ...absent };
-        for (const { name, codec } of plain) value[name] = codec.read(reader);
+        const value = plain.read(reader);
         if (isFlexible) readTagged(reader, tagged, value);
         return value as Received<F>;
       },
       write: (writer, value) => {
-        const given = value as Readonly<Record<string, unknown>>;
-        for (const { name, codec, absent: missing } of plain) {
-          const field = given[name];
-          codec.write(writer, field === undefined ? missing : field);
-        }
-        if (isFlexible) writeTagged(writer, tagged, given);
+        plain.write(writer, value);
+        if (isFlexible) writeTagged(writer, tagged, value);
       },
     };
   };
@@ -368,7 +365,9 @@ const nullableStruct =
 export const skipTagged = (reader: WireReader): void => readTagged(reader, [], {});
 
 function readTagged(reader: WireReader, known: readonly Compiled[], value: Record<string, unknown>): void {
-  for (let left = reader.count(reader.uvarint()); left > 0; left--) {
+  const count = reader.uvarint();
+  if (count === 0) return;
+  for (let left = reader.count(count); left > 0; left--) {
     const tag = reader.uvarint();
     const field = reader.bytes(reader.uvarint());
     const found = known.find((each) => each.tag === tag);

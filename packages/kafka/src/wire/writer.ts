@@ -5,7 +5,7 @@ import { ZERO_UUID } from './reader.ts';
 
 /** Smaller pieces are copied, because a gathered write has a cost per buffer. */
 const MIN_SHARED_BYTES = 4096;
-const FIRST_BYTES = 512;
+const FIRST_BYTES = 256;
 
 /** Most strings are short names. Encoding them character by character is faster than a call of the encoder. */
 function isShortAscii(text: string): boolean {
@@ -17,9 +17,14 @@ function isShortAscii(text: string): boolean {
 export class WireWriter {
   readonly #done: Uint8Array[] = [];
   #doneBytes = 0;
-  #buffer = Buffer.allocUnsafe(FIRST_BYTES);
+  #buffer: Buffer;
   #from = 0;
   #at = 0;
+
+  /** `first` is used until it is full. */
+  constructor(first: Buffer = Buffer.allocUnsafe(FIRST_BYTES)) {
+    this.#buffer = first;
+  }
 
   /** Number of bytes written. */
   get length(): number {

@@ -10,6 +10,7 @@ import {
 import { sizeOf, type FetchOutcome, type FetchPartition, type PartitionAddress } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import type { RequestSpan } from '../../ports.ts';
 import { decodeAll, fetchAnswerOf, MAX_DECODED_BYTES } from './fetch-answers.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { watchStall } from './stalled-reader.ts';
@@ -40,35 +41,39 @@ export function checkFetchPartition(
 export const fetch = defineRequest({
   name: 'Fetch',
   allow: checkedByHandler,
-  async handle(
-    context: BrokerContext,
-    request: FetchRequestOutput,
-    call: Call,
-  ): Promise<FetchResponseAnswer> {
-    for (const [name, value] of [
-      ['max_wait_ms', request.maxWaitMs],
-      ['min_bytes', request.minBytes],
-      ['max_bytes', request.maxBytes],
-    ] as const) {
-      if (value < 0) throw new MalformedRequest(`${name} ${value} is negative`);
-    }
+  handle(context: BrokerContext, request: FetchRequestOutput, call: Call): Promise<FetchResponseAnswer> {
+    checkNotNegative('max_wait_ms', request.maxWaitMs);
+    checkNotNegative('min_bytes', request.minBytes);
+    checkNotNegative('max_bytes', request.maxBytes);
     if (request.partitions.length === 0) throw new MalformedRequest('the request contains no partitions');
     checkPartitionCount(context.config, request);
     const span = context.tracing.fetch('fetch', call.traceParent);
-    if (span === undefined) return fetched(context, request, call);
-    const ended = { 'tidemark.partitions': request.partitions.length };
-    try {
-      const answer = await fetched(context, request, call);
-      const bytes = answer.results.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-      const failed = answer.results.find(({ error }) => error !== undefined)?.error?.name;
-      span.end({ ...ended, 'tidemark.bytes': bytes }, failed);
-      return answer;
-    } catch (thrown) {
-      span.end(ended, String(thrown));
-      throw thrown;
-    }
+    const response = fetched(context, request, call);
+    return span === undefined ? response : traced(span, request, response);
   },
 });
+
+function checkNotNegative(name: string, value: number): void {
+  if (value < 0) throw new MalformedRequest(`${name} ${value} is negative`);
+}
+
+async function traced(
+  span: RequestSpan,
+  request: FetchRequestOutput,
+  response: Promise<FetchResponseAnswer>,
+): Promise<FetchResponseAnswer> {
+  const ended = { 'tidemark.partitions': request.partitions.length };
+  try {
+    const answer = await response;
+    const bytes = answer.results.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const failed = answer.results.find(({ error }) => error !== undefined)?.error?.name;
+    span.end({ ...ended, 'tidemark.bytes': bytes }, failed);
+    return answer;
+  } catch (thrown) {
+    span.end(ended, String(thrown));
+    throw thrown;
+  }
+}
 
 async function fetched(
   context: BrokerContext,

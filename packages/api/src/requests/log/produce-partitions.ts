@@ -103,11 +103,10 @@ export function produceAnswerOf(
   const outcome = isFailure(result) ? undefined : result;
   const failed = isFailure(result) ? result : outcome?.failure;
   const receipt = outcome?.receipt;
-  return {
+  const answer = {
     topic: outcome?.topic ?? wire.topic,
     topicId: outcome?.topicId ?? wire.topicId,
     partition: wire.partition,
-    ...(failed === undefined ? {} : errorFields(failed)),
     baseOffset: receipt?.baseOffset ?? -1,
     logAppendTimeMs: receipt?.logAppendTimeMs ?? -1,
     logStartOffset: receipt?.logStartOffset ?? -1,
@@ -115,9 +114,11 @@ export function produceAnswerOf(
     inSyncReplicas: receipt?.inSyncReplicas ?? [],
     onDisk: receipt?.onDisk ?? false,
     duplicate: receipt?.duplicate ?? false,
-    ...(receipt?.duplicateJobs && { duplicateJobs: receipt.duplicateJobs }),
-    ...(outcome?.leaderHint === undefined ? {} : { currentLeader: outcome.leaderHint }),
   };
+  if (failed === undefined)
+    return receipt?.duplicateJobs ? { duplicateJobs: receipt.duplicateJobs, ...answer } : answer;
+  const currentLeader = outcome?.leaderHint;
+  return Object.assign(answer, errorFields(failed), currentLeader && { currentLeader });
 }
 
 /** Details of a request's arrival that are not part of the request itself. */
