@@ -47,7 +47,7 @@ export const layers = {
   compression: {
     kind: 'edge',
     imports: ['record', 'core'],
-    libraries: ['lz4-napi', 'snappy', '@bokuweb/zstd-wasm'],
+    libraries: ['lz4-napi', '@node-rs/xxhash', 'snappy', '@bokuweb/zstd-wasm'],
   },
   api: {
     kind: 'ports',

@@ -2,8 +2,8 @@
 // each block. Stops as soon as the size exceeds the limit, so that a compression bomb costs no memory and little time. Format:
 // lz4_Frame_format.md and lz4_Block_format.md of the LZ4 project, 1.6.
 
-const MAGIC = 0x184d2204;
-const STORED_BIT = 0x80000000;
+export const MAGIC = 0x184d2204;
+export const STORED_BIT = 0x80000000;
 const MIN_MATCH = 4;
 
 export type FrameSize =

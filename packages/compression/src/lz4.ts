@@ -6,10 +6,12 @@ import type * as Lz4 from 'lz4-napi';
 import { createRequire } from 'node:module';
 import { causeOf, corrupt, tooLarge } from './failures.ts';
 import { hasLinkedBlocks, lz4FrameSize } from './lz4-frame.ts';
+import { Lz4Scratch } from './lz4-scratch.ts';
 
 export function lz4Codec(): CompressionCodec {
   let loaded: typeof Lz4 | undefined;
   const native = (): typeof Lz4 => (loaded ??= createRequire(import.meta.url)('lz4-napi') as typeof Lz4);
+  let scratch: Lz4Scratch | undefined;
   return {
     compress: (bytes) => native().compressFrameSync(asBuffer(bytes)),
     decompress(bytes: Uint8Array, maxBytes: number): Inflated {
@@ -27,6 +29,7 @@ export function lz4Codec(): CompressionCodec {
         return corrupt('lz4', causeOf(error));
       }
     },
+    decompressBorrowed: (bytes, maxBytes) => (scratch ??= new Lz4Scratch()).decompress(bytes, maxBytes),
     kafkaRefusal: (bytes) =>
       hasLinkedBlocks(bytes) ? 'its blocks are linked. Write frames with independent blocks.' : undefined,
   };

@@ -5,6 +5,7 @@ import { encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { timestampFault } from './batch-header-rules.ts';
 import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+import { borrowInflated } from './compression-type.ts';
 import { JOB_ID_HEADER } from './job-headers.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import { hasHeaderWith, readHeaders, viewOf } from './record-header.ts';
@@ -25,7 +26,7 @@ export function recordsFault(
 
   const codec = rules.codecs[batch.compression];
   const packed = viewOf(bytes, start, end - start);
-  const inflated = codec.decompress(packed, rules.maxInflatedBytes);
+  const inflated = borrowInflated(codec, packed, rules.maxInflatedBytes);
   if (!inflated.ok) return compressionFault(inflated, batch);
   // Kafka's clients would fail to read the log at this batch.
   const refusal = rules.origin === 'replica' ? undefined : codec.kafkaRefusal?.(packed);

@@ -31,8 +31,16 @@ export interface CompressionCodec {
   compress(bytes: Uint8Array): Uint8Array;
   /** Never allocates more than `maxBytes`. Fails with MESSAGE_TOO_LARGE or CORRUPT_MESSAGE. */
   decompress(bytes: Uint8Array, maxBytes: number): Inflated;
+  /** A cheaper `decompress`, whose result is valid only until the next call. Undefined if `decompress` must decide about the data. */
+  decompressBorrowed?(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined;
   /** For data that `decompress` accepts but Kafka's clients reject: the reason and the remedy. Undefined if they accept it. */
   kafkaRefusal?(bytes: Uint8Array): string | undefined;
+}
+
+/** Decompresses in the cheapest way. The result is valid only until the codec decompresses again. */
+export function borrowInflated(codec: CompressionCodec, bytes: Uint8Array, maxBytes: number): Inflated {
+  const borrowed = codec.decompressBorrowed?.(bytes, maxBytes);
+  return borrowed === undefined ? codec.decompress(bytes, maxBytes) : { ok: true, bytes: borrowed };
 }
 
 export type Codecs = { readonly [T in Exclude<CompressionType, 'none'>]: CompressionCodec };
