@@ -42,6 +42,8 @@ export interface CompactedRecord {
 
 export interface CompactionRules {
   readonly codecs: Codecs | undefined;
+  /** The decompressed records, if the caller has them. */
+  readonly inflated?: Uint8Array | undefined;
   readonly isKept: (record: CompactedRecord) => boolean;
   /**
    * Delete horizon for batches that do not have one, 0 to 2^53 - 1. With `NO_LIMIT` tombstones are retained forever, and no horizon is set.
@@ -65,7 +67,7 @@ export const batchHasDeleteHorizon = (header: BatchHeader): boolean =>
 /** Calls `visit` for every record of a complete batch. Returns a failure if the batch cannot be read. */
 export function forEachRecord(
   batch: Uint8Array,
-  rules: Pick<CompactionRules, 'codecs'>,
+  rules: Pick<CompactionRules, 'codecs' | 'inflated'>,
   visit: (record: CompactedRecord) => void,
 ): Failure | undefined {
   return new Walk(batch, rules).run((record) => visit(record));
@@ -225,9 +227,9 @@ class Walk {
   readonly header: BatchHeader;
   readonly frame = new RecordFrame();
   records: Uint8Array;
-  readonly #rules: Pick<CompactionRules, 'codecs'>;
+  readonly #rules: Pick<CompactionRules, 'codecs' | 'inflated'>;
 
-  constructor(batch: Uint8Array, rules: Pick<CompactionRules, 'codecs'>) {
+  constructor(batch: Uint8Array, rules: Pick<CompactionRules, 'codecs' | 'inflated'>) {
     this.header = readBatchHeader(batch);
     this.#rules = rules;
     this.records = viewOf(batch, BATCH_HEADER_BYTES, this.header.sizeBytes - BATCH_HEADER_BYTES);
@@ -237,7 +239,10 @@ class Walk {
     const { header, frame } = this;
     const compression = compressionFromCode(header.attributes & COMPRESSION_MASK);
     if (compression === undefined) return this.#refuse('its compression is unknown');
-    if (compression !== 'none' && header.recordCount > 0) {
+    const given = this.#rules.inflated;
+    if (given !== undefined) {
+      this.records = viewOf(given, 0, given.length);
+    } else if (compression !== 'none' && header.recordCount > 0) {
       const codec = this.#rules.codecs?.[compression];
       if (codec === undefined) return this.#refuse(`there is no codec for ${compression}`);
       const inflated = decompressStored(codec, this.records);

@@ -14,10 +14,12 @@ const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
 
 const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
 
+/** `records`: the decompressed records, if the caller has them. */
 export function recordsFault(
   bytes: Uint8Array,
   batch: ValidatedBatch,
   rules: ValidationRules,
+  records?: Uint8Array,
 ): BatchFault | undefined {
   if (rules.inspectRecords === false) return undefined;
   const start = batch.at + BATCH_HEADER_BYTES;
@@ -26,7 +28,10 @@ export function recordsFault(
 
   const codec = rules.codecs[batch.compression];
   const packed = viewOf(bytes, start, end - start);
-  const inflated = borrowInflated(codec, packed, rules.maxInflatedBytes);
+  const inflated =
+    records === undefined
+      ? borrowInflated(codec, packed, rules.maxInflatedBytes)
+      : { ok: true as const, bytes: records };
   if (!inflated.ok) return compressionFault(inflated, batch);
   // Kafka's clients would fail to read the log at this batch.
   const refusal = rules.origin === 'replica' ? undefined : codec.kafkaRefusal?.(packed);

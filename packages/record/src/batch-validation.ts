@@ -37,32 +37,67 @@ export function validateBatches(
   input: Uint8Array,
   rules: ValidationRules,
 ): ValidatedBatches | RejectedBatches {
-  const batches: ValidatedBatch[] = [];
-  // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
-  const bytes = viewOf(input, 0, input.length);
-  if (bytes.length === 0)
-    return failure('INVALID_RECORD', 'The request contains no batch. Send at least one.');
-  for (let at = 0; at < bytes.length;) {
-    if (rules.maxBatches !== undefined && batches.length === rules.maxBatches) {
-      return failure(
+  const validation = new BatchValidation(input, rules);
+  for (let batch = validation.next(); batch !== undefined; batch = validation.next())
+    validation.checkRecords(batch);
+  return validation.result!;
+}
+
+/** `validateBatches` in steps, so that the caller can pause between batches or check their records on another thread. */
+export class BatchValidation {
+  readonly #bytes: Uint8Array;
+  readonly #rules: ValidationRules;
+  readonly #batches: ValidatedBatch[] = [];
+  #at = 0;
+  #result: ValidatedBatches | RejectedBatches | undefined;
+
+  constructor(input: Uint8Array, rules: ValidationRules) {
+    // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
+    this.#bytes = viewOf(input, 0, input.length);
+    this.#rules = rules;
+    if (input.length === 0)
+      this.#result = failure('INVALID_RECORD', 'The request contains no batch. Send at least one.');
+  }
+
+  /** Undefined while batches are left. */
+  get result(): ValidatedBatches | RejectedBatches | undefined {
+    return this.#result;
+  }
+
+  /** Checks the next batch except for its records. Pass it to `checkRecords` or `finish`. Returns undefined when there is a result. */
+  next(): ValidatedBatch | undefined {
+    if (this.#result !== undefined) return undefined;
+    const rules = this.#rules;
+    const at = this.#at;
+    if (this.#batches.length === rules.maxBatches) {
+      this.#result = failure(
         'RECORD_LIST_TOO_LARGE',
         `More than ${rules.maxBatches} batches for one partition. Send fewer in a request.`,
       );
+      return undefined;
     }
-    const fault = framingFault(bytes, at, rules);
-    if (fault !== undefined) return refuse(at, fault);
-    const batch: ValidatedBatch = {
-      at,
-      ...readBatchHeader(bytes, at),
-      hasMarkedHeader: false,
-      hasJobId: false,
-    };
-    const broken = headerFault(batch, rules) ?? recordsFault(bytes, batch, rules);
-    if (broken !== undefined) return refuse(at, broken);
-    batches.push(batch);
-    at += batch.sizeBytes;
+    let fault = framingFault(this.#bytes, at, rules);
+    if (fault === undefined) {
+      const batch = { at, ...readBatchHeader(this.#bytes, at), hasMarkedHeader: false, hasJobId: false };
+      fault = headerFault(batch, rules);
+      if (fault === undefined) return batch;
+    }
+    this.#result = refuse(at, fault);
+    return undefined;
   }
-  return { ok: true, batches };
+
+  /** `inflated`: the decompressed records, if the caller has them. */
+  checkRecords(batch: ValidatedBatch, inflated?: Uint8Array): void {
+    this.finish(batch, recordsFault(this.#bytes, batch, this.#rules, inflated));
+  }
+
+  /** Takes the outcome for the records of the current batch. */
+  finish(batch: ValidatedBatch, fault: BatchFault | undefined): void {
+    this.#batches.push(batch);
+    this.#at += batch.sizeBytes;
+    if (fault !== undefined) this.#result = refuse(batch.at, fault);
+    else if (this.#at === this.#bytes.length) this.#result = { ok: true, batches: this.#batches };
+  }
 }
 
 /** Checks size, format and CRC, in this order, because each check makes the next one safe. */

@@ -45,8 +45,17 @@ export {
   type BatchBuilderOptions,
   type BuildOptions,
 } from './batch-builder.ts';
-export { validateBatches, type RejectedBatches, type ValidatedBatches } from './batch-validation.ts';
+export { keyedRecords, type BatchKeys } from './batch-keys.ts';
+export { runBatchTask, type BatchTask, type BatchTaskName, type BatchTaskResult } from './batch-tasks.ts';
+export { uncheckedHeaders } from './records-check.ts';
 export {
+  BatchValidation,
+  validateBatches,
+  type RejectedBatches,
+  type ValidatedBatches,
+} from './batch-validation.ts';
+export {
+  borrowInflated,
   compressionCode,
   compressionFromCode,
   compressionTypes,
@@ -85,6 +94,6 @@ export {
   XERIAL_BLOCK_BYTES,
   type SnappyBlockCodec,
 } from './xerial.ts';
-export type { HeaderRule, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+export type { BatchFault, HeaderRule, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';

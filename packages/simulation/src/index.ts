@@ -14,6 +14,7 @@ export * from './ports/disk-step.ts';
 export * from './ports/lying-disk.ts';
 export * from './ports/node-sim-clock.ts';
 export * from './ports/sim-clock.ts';
+export * from './ports/sim-batch-worker.ts';
 export * from './ports/sim-codecs.ts';
 export * from './ports/disk-hang.ts';
 export * from './ports/sim-disk.ts';

@@ -28,6 +28,7 @@ import { RequestMetrics } from '../metrics/request-metrics.ts';
 import { StorageMetrics } from '../metrics/storage-metrics.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { NodeClock } from './node-clock.ts';
+import { ThreadBatchWorker } from './thread-batch-worker.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { NodePrng } from './node-prng.ts';
 import { PeerCalls } from '../network/peer-calls.ts';
@@ -114,6 +115,9 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   });
   const failure = new FailureSignal(log);
   if (options.onFailure !== undefined) void failure.raised.then(options.onFailure);
+  const batchWorker = new ThreadBatchWorker(clock, (cause) =>
+    log.error({ err: cause }, 'the thread for large batches failed'),
+  );
   try {
     options.onListening?.(listeners.addresses);
     const storage = new StorageMetrics();
@@ -125,7 +129,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const reportDisk = diskReporter(readiness, listeners);
     const node = await openNode(
       {
-        ...{ clock, prng, log, failure, codecs: nodeCodecs() },
+        ...{ clock, prng, log, failure, batchWorker, codecs: nodeCodecs() },
         buffers: listeners.received.CLIENT.buffers,
         ...storagePorts(options, folder, storage),
         openNetwork: (peers) => {
@@ -164,14 +168,8 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     });
     followConnectionLimits(config, node, listeners);
     server.serve(listeners, health);
-    const serving = new ServingWatch({
-      clock,
-      config,
-      readiness,
-      metadata,
-      catchUp,
-      lifecycle: broker?.lifecycle,
-    });
+    const lifecycle = broker?.lifecycle;
+    const serving = new ServingWatch({ clock, config, readiness, metadata, catchUp, lifecycle });
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
@@ -184,6 +182,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         },
         drained: () => listeners.closeClients(graceMs),
       });
+      await batchWorker.close();
       page?.close();
       peerCalls.close();
       await listeners.close(0);
@@ -197,6 +196,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       close: (graceMs = DEFAULT_GRACE_MS) => (closed ??= close(graceMs)),
     };
   } catch (thrown) {
+    await batchWorker.close();
     await listeners.close(0);
     throw thrown;
   }

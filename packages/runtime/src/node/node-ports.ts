@@ -2,6 +2,7 @@
 
 import type { BufferPool, Clock, Disk, KeyValueStore, Listener, Network, NodeId, Prng } from '@tidemark/core';
 import type { PeerEndpoint, RaftObserver } from '@tidemark/raft';
+import type { BatchWorker } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
 import type { GroupCoordinator } from '../group/index.ts';
 import type { MetadataNode } from '../metadata-node.ts';
@@ -21,6 +22,8 @@ export interface NodePorts {
   /** Shared with the listeners of the process. Default: a pool of its own. */
   readonly buffers?: BufferPool | undefined;
   readonly codecs: Codecs;
+  /** Without it, large batches are validated and compacted on the event loop. */
+  readonly batchWorker?: BatchWorker | undefined;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;
   /** Opens the network between the nodes and starts to accept messages from them. */

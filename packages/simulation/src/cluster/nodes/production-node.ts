@@ -12,6 +12,7 @@ import {
   METADATA_VERSION_LEVEL,
   TidemarkError,
 } from '@tidemark/core';
+import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
 import {
   type GroupCoordinator,
   type MetadataNode,
@@ -22,6 +23,7 @@ import {
   StartupError,
   upgradeMetadata,
 } from '@tidemark/runtime';
+import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import { type Loads } from '../loads/loads.ts';
 import { drawnBy } from '../run-seed.ts';
@@ -60,6 +62,8 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
   const opening = openNode(
     {
       ...{ clock, prng, disk, codecs, failure },
+      // Simulated batches are small. On every second node, many of them count as large.
+      batchWorker: new SimBatchWorker(clock, self.nodeId % 2 === 0 ? 256 : DEFAULT_INLINE_BYTES),
       directory: `node-${self.nodeId}`,
       buffers: env.buffers,
       maxOpenFiles: variant.maxOpenFiles,
