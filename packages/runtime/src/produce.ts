@@ -1,7 +1,8 @@
 // The leader's write path: validate, append, wait for the acknowledgement that `acks` requires. All appends of a request happen
 // synchronously inside the call, so requests are appended in call order. Only the waiting is asynchronous. The exception are the first
 // batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`), some scheduled records
-// (see `schedule/schedule-admission.ts`), and jobs with IDs (see `job-ids/job-admission.ts`).
+// (see `schedule/schedule-admission.ts`), jobs with IDs (see `job-ids/job-admission.ts`), and large compressed batches
+// (see `validation-queue.ts`).
 
 import {
   type Clock,
@@ -21,6 +22,7 @@ import {
   type HeaderRule,
   SCHEDULE_HEADER_PREFIX,
   type ValidatedBatch,
+  type ValidationRules,
 } from '@tidemark/record';
 import type { FirstSequences } from './first-sequences.ts';
 import type { AdmittedJobs, JobAdmission } from './job-ids/job-admission.ts';
@@ -39,6 +41,7 @@ import { withoutScheduled, type ProducedBatches } from './schedule/scheduled-bat
 import type { TopicSettings } from './topic-settings.ts';
 import type { TransactionJoins } from './transaction-joins.ts';
 import type { AppendedRange } from './schedule/append-times.ts';
+import type { ValidationQueue, ValidationResult } from './validation-queue.ts';
 
 export interface ProduceLimits {
   /** Maximum decompressed size of a batch, in bytes. Limits the cost of validating a compressed batch. */
@@ -95,6 +98,7 @@ export class ProducePath {
   readonly #joins: TransactionJoins;
   readonly #observer: ReplicaObserver | undefined;
   readonly #firstSequences: FirstSequences;
+  readonly #validations: ValidationQueue | undefined;
   /** Without it, scheduled records are ordinary ones. */
   schedules: ProducedSchedules | undefined;
   /** Without it, job IDs are ordinary headers. */
@@ -109,6 +113,7 @@ export class ProducePath {
     joins: TransactionJoins,
     firstSequences: FirstSequences,
     observer?: ReplicaObserver,
+    validations?: ValidationQueue,
   ) {
     this.#find = find;
     this.#clock = clock;
@@ -118,6 +123,7 @@ export class ProducePath {
     this.#joins = joins;
     this.#firstSequences = firstSequences;
     this.#observer = observer;
+    this.#validations = validations;
   }
 
   produce(request: ProduceRequest): Production {
@@ -143,10 +149,20 @@ export class ProducePath {
     nowMs: number,
     addedBytes = 0,
     headerRule?: HeaderRule,
-  ): ReturnType<typeof validateBatches> {
+  ): ValidationResult {
+    return validateBatches(bytes, this.#rules(settings, bytes, nowMs, addedBytes, headerRule));
+  }
+
+  #rules(
+    settings: TopicSettings,
+    bytes: Uint8Array,
+    nowMs: number,
+    addedBytes: number,
+    headerRule: HeaderRule | undefined,
+  ): ValidationRules {
     const createTime = settings.timestampType === 'CreateTime';
     const { maxBatchBytes } = settings;
-    return validateBatches(bytes, {
+    return {
       // An error names the limit of the topic.
       maxBatchBytes: bytes.length <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
       maxInflatedBytes: this.#limits.maxInflatedBatchBytes,
@@ -158,7 +174,7 @@ export class ProducePath {
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
       markedHeader: this.schedules === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
       headerRule,
-    });
+    };
   }
 
   #production(request: ProduceRequest, attempts: readonly Attempted[]): Production {
@@ -173,13 +189,14 @@ export class ProducePath {
     return { outcomes: this.#settle(request, attempts), released };
   }
 
-  /** Returns a promise if the partition must join a transaction, count its scheduled records or claim job IDs first. */
+  /** Returns a promise if the partition must validate large batches, join a transaction, count its scheduled records or claim job IDs first. */
   #attempt(
     request: ProducePartition,
     production: ProduceRequest,
     nowMs: number,
     mayWait = true,
     jobs?: AdmittedJobs,
+    validated?: ValidationResult,
   ): Attempted | Promise<Attempted> {
     const partition = this.#find(request.address);
     if (isFailure(partition)) {
@@ -197,7 +214,16 @@ export class ProducePath {
     if (refused !== undefined) return reject(refused);
     const bytes = jobs?.bytes ?? request.bytes;
     const addedBytes = Math.max(0, bytes.length - request.bytes.length);
-    const valid = this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
+    const isNew = mayWait && jobs === undefined && validated === undefined;
+    if (isNew && this.#validations?.isNeeded(partition, bytes) === true) {
+      const rules = this.#rules(partition.settings, bytes, nowMs, 0, production.headerRule);
+      return this.#validations.validate(
+        { partition, bytes, rules, chargeTime: production.chargeTime },
+        (result) => this.#attempt(request, production, nowMs, true, undefined, result),
+      );
+    }
+    const valid =
+      validated ?? this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
     const sent = { bytes, batches: valid.batches };
     if (mayWait && jobs === undefined && this.jobAdmission?.isNeeded(partition, valid.batches) === true) {

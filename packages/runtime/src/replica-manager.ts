@@ -23,7 +23,7 @@ import type {
   ResponseTo,
   TopicImage,
 } from '@tidemark/controller';
-import { saysDiskFull, type LogFolder } from '@tidemark/log';
+import { saysDiskFull, type BatchWorker, type LogFolder } from '@tidemark/log';
 import { readBatchHeader, type Codecs } from '@tidemark/record';
 import type { ReadBarrier } from './beyond-end.ts';
 import { ByteBudget } from './byte-budget.ts';
@@ -64,6 +64,7 @@ import { ReplicaVerifier } from './replica/replica-verifier.ts';
 import { ReplicationQuota } from './replica/replication-quota.ts';
 import type { TopicSettings } from './topic-settings.ts';
 import { TransactionJoins } from './transaction-joins.ts';
+import { ValidationQueue } from './validation-queue.ts';
 import type {
   TransactionGate,
   TransactionMarker,
@@ -127,6 +128,8 @@ export interface ReplicaManagerOptions {
   readonly folder: LogFolder;
   readonly metadata: MetadataSource;
   readonly codecs: Codecs;
+  /** Without it, all batches are validated during the call of `produce`. */
+  readonly batchWorker?: BatchWorker | undefined;
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
   /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */
   readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
@@ -266,6 +269,7 @@ export class ReplicaManager implements TransactionPartitions {
       this.#joins,
       this.#firstSequences,
       options.observer,
+      options.batchWorker && new ValidationQueue(clock, options.batchWorker),
     );
     this.#fetch = new FetchPath(
       find,

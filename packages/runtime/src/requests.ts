@@ -61,6 +61,8 @@ export interface ProduceRequest {
   readonly principal?: string | undefined;
   /** Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered without compression. */
   readonly charge?: ((bytes: number) => void) | undefined;
+  /** Counts validation that happens after the call against the producer's `request_percentage`. */
+  readonly chargeTime?: ((workedMs: number) => void) | undefined;
   /** See `TransactionJoin`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
   /** Checks record headers that depend on the producer's permissions. */

@@ -162,7 +162,7 @@ export function fullDisk(
 }
 
 export function replicaManager(
-  { clock, codecs, log, observer }: NodePorts,
+  { clock, codecs, batchWorker, log, observer }: NodePorts,
   settings: NodeSettings,
   {
     self,
@@ -174,7 +174,7 @@ export function replicaManager(
 ): ReplicaManager {
   return new ReplicaManager({
     ...settings.replicas,
-    ...{ self, clock, folder, metadata, codecs },
+    ...{ self, clock, folder, metadata, codecs, batchWorker },
     brokerEpoch: epoch,
     peers: metadata.peerChannel(peerChannels.replica),
     requests: metadata.peerRequests,

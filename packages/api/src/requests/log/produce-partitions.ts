@@ -1,4 +1,4 @@
-// Validates and appends produce requests for both the unary call and the stream. Everything up to the append is synchronous, so that a
+// Validates and appends produce requests for both the unary call and the stream. Requests reach the replica manager synchronously, so that a
 // stream's requests are appended in the order in which they arrive.
 
 import { BufferLease, encodeUtf8, type Failure, failure, isFailure } from '@tidemark/core';
@@ -131,7 +131,7 @@ export interface ProduceArrival {
   readonly quota: CallerQuotas;
 }
 
-/** Validates and appends synchronously. `answer` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
+/** Validates and appends in call order. `answer` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
 export function startProduce(
   context: BrokerContext,
   request: ProduceRequestOutput,
@@ -156,6 +156,7 @@ export function startProduce(
         transactionalId: transactionalId === '' ? undefined : transactionalId,
         principal: permission.principal,
         charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
+        chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
         supportsJoin: !partitionsAdded,
         headerRule: permission.headerRule,
         trace,
