@@ -6,19 +6,15 @@ import { crc32c } from '@tidemark/record';
 
 /** Size of an entry without its key: two slots, hash, key position, key length and offset. */
 const ENTRY_BYTES = 2 * 4 + 4 + 4 + 4 + 8;
-const FIRST_ENTRIES = 1024;
+const FIRST_ENTRIES = 4;
+/** The high bits of the hash select one of 64 tables. Growing a single table with millions of keys would block the event loop. */
+const TABLE_BITS = 6;
 
 export class KeyOffsets {
   readonly #limitBytes: number;
   #count = 0;
-  #keyBytes = 0;
-  /** Entry number + 1, or 0 if the slot is free. The length is a power of two and at least twice the number of entries. */
-  #slots = new Uint32Array(2 * FIRST_ENTRIES);
-  #hashes = new Uint32Array(FIRST_ENTRIES);
-  #keyAt = new Uint32Array(FIRST_ENTRIES);
-  #keyLengths = new Uint32Array(FIRST_ENTRIES);
-  #offsets = new Float64Array(FIRST_ENTRIES);
-  #keys = new Uint8Array(64 * 1024);
+  #usedBytes = 0;
+  readonly #tables = new Array<KeyTable | undefined>(2 ** TABLE_BITS);
 
   constructor(limitBytes: number) {
     this.#limitBytes = Math.min(limitBytes, 2 ** 32 - 1);
@@ -36,18 +32,48 @@ export class KeyOffsets {
   /** Returns false, without any change, if the map is full. */
   put(bytes: Uint8Array, at: number, length: number, offset: number): boolean {
     const hash = crc32c(bytes, at, at + length);
-    let slot = this.#slotOf(hash, bytes, at, length);
-    const known = this.#slots[slot]!;
-    if (known > 0) {
-      this.#offsets[known - 1] = offset;
-      return true;
-    }
-    const used = (this.#count + 1) * ENTRY_BYTES + this.#keyBytes + length;
-    if (used > this.#limitBytes) return false;
-    if (this.#count === this.#offsets.length) {
-      this.#growEntries();
-      slot = this.#slotOf(hash, bytes, at, length);
-    }
+    const table = (this.#tables[hash >>> (32 - TABLE_BITS)] ??= new KeyTable(this.#limitBytes));
+    if (table.update(hash, bytes, at, length, offset)) return true;
+    if (this.#usedBytes + ENTRY_BYTES + length > this.#limitBytes) return false;
+    table.add(hash, bytes, at, length, offset);
+    this.#usedBytes += ENTRY_BYTES + length;
+    this.#count += 1;
+    return true;
+  }
+
+  /** Returns -1 if the key is not in the map. */
+  get(bytes: Uint8Array, at: number, length: number): number {
+    const hash = crc32c(bytes, at, at + length);
+    return this.#tables[hash >>> (32 - TABLE_BITS)]?.get(hash, bytes, at, length) ?? -1;
+  }
+}
+
+class KeyTable {
+  readonly #limitBytes: number;
+  #count = 0;
+  #keyBytes = 0;
+  /** Entry number + 1, or 0 if the slot is free. The length is a power of two and at least twice the number of entries. */
+  #slots = new Uint32Array(2 * FIRST_ENTRIES);
+  #hashes = new Uint32Array(FIRST_ENTRIES);
+  #keyAt = new Uint32Array(FIRST_ENTRIES);
+  #keyLengths = new Uint32Array(FIRST_ENTRIES);
+  #offsets = new Float64Array(FIRST_ENTRIES);
+  #keys = new Uint8Array(64);
+
+  constructor(limitBytes: number) {
+    this.#limitBytes = limitBytes;
+  }
+
+  /** Returns false if the key is not in the table. */
+  update(hash: number, bytes: Uint8Array, at: number, length: number, offset: number): boolean {
+    const known = this.#slots[this.#slotOf(hash, bytes, at, length)]!;
+    if (known > 0) this.#offsets[known - 1] = offset;
+    return known > 0;
+  }
+
+  add(hash: number, bytes: Uint8Array, at: number, length: number, offset: number): void {
+    if (this.#count === this.#offsets.length) this.#growEntries();
+    const slot = this.#slotOf(hash, bytes, at, length);
     if (this.#keyBytes + length > this.#keys.length) this.#growKeys(this.#keyBytes + length);
     for (let index = 0; index < length; index++) this.#keys[this.#keyBytes + index] = bytes[at + index]!;
     const entry = this.#count++;
@@ -57,12 +83,10 @@ export class KeyOffsets {
     this.#offsets[entry] = offset;
     this.#keyBytes += length;
     this.#slots[slot] = entry + 1;
-    return true;
   }
 
-  /** Returns -1 if the key is not in the map. */
-  get(bytes: Uint8Array, at: number, length: number): number {
-    const known = this.#slots[this.#slotOf(crc32c(bytes, at, at + length), bytes, at, length)]!;
+  get(hash: number, bytes: Uint8Array, at: number, length: number): number {
+    const known = this.#slots[this.#slotOf(hash, bytes, at, length)]!;
     return known === 0 ? -1 : this.#offsets[known - 1]!;
   }
 
