@@ -20,6 +20,7 @@ import { OpenFiles } from './disk/open-files.ts';
 import { SearchIndexCache } from './search/search-index-cache.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
 import { TailBudget } from './read/tail-cache.ts';
+import type { BatchWorker } from './work/batch-worker.ts';
 
 const MIB = 1024 * 1024;
 /** Number of files that stay open for the next reader. */
@@ -30,6 +31,8 @@ export interface FolderSettings {
   readonly codecs?: Codecs | undefined;
   /** For reads and for the tail cache. Default: a pool of its own. */
   readonly buffers?: BufferPool | undefined;
+  /** Without it, large batches are compacted on the event loop. */
+  readonly batchWorker?: BatchWorker | undefined;
   /** Memory for recently appended batches of all partitions, in bytes. Default: 64 MiB. 0 disables the cache. */
   readonly tailBytes?: number | undefined;
   /** Size at which a gathered write is closed, in bytes. Default: 8 MiB. */
@@ -68,6 +71,7 @@ export class FolderContext implements LogContext {
   readonly clock: Clock;
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
+  readonly batchWorker: BatchWorker | undefined;
   readonly files: OpenFiles;
   readonly indexes: SegmentIndexCache;
   readonly searchIndexes: SearchIndexCache;
@@ -95,6 +99,7 @@ export class FolderContext implements LogContext {
     this.clock = clock;
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
+    this.batchWorker = settings.batchWorker;
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
     this.tailBudget = new TailBudget(settings.tailBytes ?? 64 * MIB, this.buffers);

@@ -16,6 +16,7 @@ import type { SegmentList } from './segment/segment-list.ts';
 import type { Segment } from './segment/segment.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
 import type { TailBudget, TailCache } from './read/tail-cache.ts';
+import type { BatchWorker } from './work/batch-worker.ts';
 
 /** Limits for data in memory that is not written yet. */
 export interface WriteLimits {
@@ -42,6 +43,7 @@ export interface LogContext {
   readonly clock: Clock;
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
+  readonly batchWorker: BatchWorker | undefined;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;

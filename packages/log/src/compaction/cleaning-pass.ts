@@ -16,14 +16,13 @@ import { NO_LIMIT, TidemarkError, type DiskFile } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
-  compactBatch,
   emptiedBatch,
-  forEachRecord,
   isScheduledBatch,
   readBatchHeader,
   type BatchHeader,
 } from '@tidemark/record';
 import { BatchScanner } from '../segment/batch-scanner.ts';
+import { BatchCleaner, type Remainder } from './batch-cleaner.ts';
 import type { CleanablePart } from './cleanable-part.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
@@ -65,6 +64,7 @@ export class CleaningPass {
   readonly #nowMs: number;
   readonly #throttle: IoThrottle;
   readonly #keys: KeyOffsets;
+  readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
   /** The map contains all records of the dirty part below this offset. */
   #mappedEnd: number;
@@ -81,6 +81,7 @@ export class CleaningPass {
     this.#nowMs = nowMs;
     this.#throttle = new IoThrottle(context.clock, context.cleaner.ioBytesPerSecond);
     this.#keys = new KeyOffsets(context.cleaner.dedupeBufferBytes);
+    this.#batches = new BatchCleaner(context);
     this.#mappedEnd = part.endOffset;
   }
 
@@ -143,17 +144,16 @@ export class CleaningPass {
         const isData = !header.isControl || isScheduledBatch(header);
         const isAborted = isData && transactions.batchRead(header);
         const isDirty = this.#mappedEnd === endOffset && header.lastOffset >= firstDirtyOffset;
-        if (isDirty && !header.isControl && !isAborted) this.#mapBatch(batch);
-        return undefined;
+        return isDirty && !header.isControl && !isAborted ? this.#mapBatch(batch) : undefined;
       });
       if (!isDone) return false;
     }
     return true;
   }
 
-  #mapBatch(batch: Uint8Array): void {
+  #mapBatch(batch: Uint8Array): Promise<void> | undefined {
     let isFull = false;
-    const fault = forEachRecord(batch, this.#context, ({ bytes, keyAt, keyLength, offset }) => {
+    return this.#batches.forEach(batch, ({ bytes, keyAt, keyLength, offset }) => {
       if (isFull || offset < this.#part.firstDirtyOffset) return;
       // A key that exceeds the whole memory limit is not tracked, and its records are always kept.
       if (keyLength < 0 || !this.#keys.takes(keyLength)) return;
@@ -161,7 +161,6 @@ export class CleaningPass {
       isFull = true;
       this.#mappedEnd = offset;
     });
-    if (fault !== undefined) throw TidemarkError.from(fault);
   }
 
   /** Finds the aborted transactions of the segment, before its batches are read. */
@@ -178,12 +177,15 @@ export class CleaningPass {
     this.#purgedEnd = undefined;
     try {
       let isChanged = group.length > 1;
+      const add = (batch: Uint8Array, kept: Remainder): Promise<void> | undefined => {
+        if (kept !== batch) isChanged = true;
+        return kept === undefined || cleaned.add(kept) ? undefined : this.#write(cleaned, kept);
+      };
       for (const { segment, endOffset } of grouped) {
         await this.#enter(this.#transactions, segment, endOffset);
         const isDone = await this.#eachBatch(segment, (batch) => {
           const kept = this.#clean(batch, cleaned.segment);
-          if (kept !== batch) isChanged = true;
-          return kept === undefined || cleaned.add(kept) ? undefined : this.#write(cleaned, kept);
+          return kept instanceof Promise ? kept.then((later) => add(batch, later)) : add(batch, kept);
         });
         if (!isDone) return undefined;
       }
@@ -204,7 +206,7 @@ export class CleaningPass {
   }
 
   /** Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new segment. */
-  #clean(batch: Uint8Array, into: Segment): Uint8Array | undefined {
+  #clean(batch: Uint8Array, into: Segment): Remainder | Promise<Remainder> {
     const header = readBatchHeader(batch);
     const isScheduled = isScheduledBatch(header);
     if (header.isControl && !isScheduled) return this.#cleanMarker(batch, header, into);
@@ -217,8 +219,7 @@ export class CleaningPass {
     // A horizon in the dirty part was copied from a leader. This log still has the deleted values, and their readers need the tombstone.
     const isDirty = header.lastOffset >= this.#part.firstDirtyOffset;
     const mayPurge = !isDirty && this.#mayPurge(header);
-    const compacted = compactBatch(batch, {
-      codecs: this.#context.codecs,
+    const kept = this.#batches.compact(batch, {
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
       renewsHorizon: isDirty,
       isKept: ({ bytes, keyAt, keyLength, offset, isTombstone }) => {
@@ -230,18 +231,11 @@ export class CleaningPass {
         return false;
       },
     });
-    if (!compacted.ok) throw TidemarkError.from(compacted);
-    switch (compacted.kept) {
-      case 'all':
-        return batch;
-      case 'some':
-        return compacted.bytes;
-      case 'none':
-        return this.#withoutRecords(batch, header);
-    }
+    if (kept instanceof Promise) return kept.then((later) => later ?? this.#withoutRecords(batch, header));
+    return kept ?? this.#withoutRecords(batch, header);
   }
 
-  #cleanMarker(batch: Uint8Array, header: BatchHeader, into: Segment): Uint8Array | undefined {
+  #cleanMarker(batch: Uint8Array, header: BatchHeader, into: Segment): Remainder | Promise<Remainder> {
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
     const marker = batchEndTxnMarker(batch);
     if (marker === undefined) return batch;
@@ -251,7 +245,7 @@ export class CleaningPass {
   }
 
   /** Keeps a control batch for `delete.retention.ms`. The owner of the log lets scheduled records be cleaned only when `__schedules` has them. */
-  #cleanExpiring(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
+  #cleanExpiring(batch: Uint8Array, header: BatchHeader): Remainder | Promise<Remainder> {
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
     if (deleteRetentionMs === NO_LIMIT) return batch;
@@ -260,14 +254,11 @@ export class CleaningPass {
       this.#purgedEnd = header.lastOffset + 1;
       return this.#withoutRecords(batch, header);
     }
-    const expiring = compactBatch(batch, {
-      codecs: this.#context.codecs,
+    return this.#batches.compact(batch, {
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
       isExpiring: true,
       isKept: () => true,
     });
-    if (!expiring.ok) throw TidemarkError.from(expiring);
-    return expiring.kept === 'some' ? expiring.bytes : batch;
   }
 
   /** Whether neither readers nor other replicas need the tombstones or the marker of this batch any more. */
@@ -335,6 +326,7 @@ export class CleaningPass {
       } else {
         const writing = visit(scanner.bytes.subarray(scanner.at, scanner.at + scanner.sizeBytes));
         if (writing !== undefined) await writing;
+        if (this.#batches.pause !== undefined) await this.#batches.pause;
       }
     }
   }

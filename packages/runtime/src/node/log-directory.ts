@@ -83,10 +83,10 @@ export function openLogFolder(
   { folder }: NodeSettings,
   { onOffline, onDiskFull }: Pick<FolderEvents, 'onOffline' | 'onDiskFull'>,
 ): Promise<LogFolder> {
-  const { disk, clock, prng, codecs, log, failure } = ports;
+  const { disk, clock, prng, codecs, batchWorker, log, failure } = ports;
   return LogFolder.open({
     ...folder,
-    ...{ disk, clock, prng, codecs, onDiskFull },
+    ...{ disk, clock, prng, codecs, batchWorker, onDiskFull },
     directory: ROOT,
     buffers: ports.buffers,
     maxOpenFiles: ports.maxOpenFiles,

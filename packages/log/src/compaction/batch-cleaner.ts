@@ -1,0 +1,119 @@
+// Reads and rewrites the batches of a cleaning without blocking the event loop. A small batch is handled during the call. For a large one, the
+// worker extracts the keys, the event loop visits them with pauses, and the worker rewrites the batch. Without a worker, every batch is small.
+
+import { TidemarkError } from '@tidemark/core';
+import {
+  batchRecordCount,
+  compactBatch,
+  forEachRecord,
+  keyedRecords,
+  type BatchKeys,
+  type CompactedBatch,
+  type CompactedRecord,
+  type CompactionRules,
+} from '@tidemark/record';
+import type { LogContext } from '../log-context.ts';
+import type { BatchWorker } from '../work/batch-worker.ts';
+import { LoopBudget } from '../work/loop-budget.ts';
+
+/** Compressing takes several times as long as decompressing. */
+const REWRITE_COST = 4;
+/** Looking up a key takes about as long as validating this many bytes. */
+const KEY_COST_BYTES = 128;
+
+type Rules = Omit<CompactionRules, 'codecs' | 'inflated'>;
+type Visit = (record: CompactedRecord) => void;
+/** The same batch if it is unchanged, and undefined if no record is left. */
+export type Remainder = Uint8Array | undefined;
+
+/** Its methods throw or reject with a `TidemarkError` if the batch cannot be read. */
+export class BatchCleaner {
+  readonly #context: LogContext;
+  readonly #budget: LoopBudget;
+
+  constructor(context: LogContext) {
+    this.#context = context;
+    this.#budget = new LoopBudget(
+      context.clock,
+      (context.batchWorker?.inlineBytes ?? Infinity) / REWRITE_COST,
+    );
+  }
+
+  /** Wait for this between batches. */
+  get pause(): Promise<void> | undefined {
+    return this.#budget.pause;
+  }
+
+  forEach(batch: Uint8Array, visit: Visit): Promise<void> | undefined {
+    const { clock, codecs, batchWorker } = this.#context;
+    const startedMs = clock.monotonicMs();
+    const inflated = this.#inflateSmall(batch);
+    if (inflated === undefined && batchWorker !== undefined) {
+      return keysOf(batchWorker, batch).then((keys) => this.#visitKeys(keys, visit));
+    }
+    const fault = forEachRecord(batch, { codecs, inflated }, visit);
+    if (fault !== undefined) throw TidemarkError.from(fault);
+    this.#budget.spend(startedMs);
+    return undefined;
+  }
+
+  compact(batch: Uint8Array, rules: Rules): Remainder | Promise<Remainder> {
+    const { clock, codecs, batchWorker } = this.#context;
+    const startedMs = clock.monotonicMs();
+    const inflated = this.#inflateSmall(batch);
+    if (inflated === undefined && batchWorker !== undefined)
+      return this.#compactLarge(batchWorker, batch, rules);
+    const compacted = compactBatch(batch, { codecs, inflated, ...rules });
+    this.#budget.spend(startedMs);
+    return remainderOf(batch, compacted);
+  }
+
+  #inflateSmall(batch: Uint8Array): Uint8Array | undefined {
+    const { codecs, batchWorker } = this.#context;
+    if (codecs === undefined || batchWorker === undefined) return undefined;
+    if (Math.max(batch.length, batchRecordCount(batch) * KEY_COST_BYTES) > batchWorker.inlineBytes)
+      return undefined;
+    return this.#budget.inflate(batch, codecs);
+  }
+
+  async #compactLarge(
+    worker: BatchWorker,
+    batch: Uint8Array,
+    { isKept, ...rules }: Rules,
+  ): Promise<Remainder> {
+    const keys = await keysOf(worker, batch);
+    const kept = new Uint8Array(keys.recordCount);
+    const counts = { visited: 0, kept: 0, tombstones: 0 };
+    await this.#visitKeys(keys, (record) => {
+      const index = counts.visited++;
+      if (!isKept(record)) return;
+      kept[index] = 1;
+      counts.kept += 1;
+      if (record.isTombstone) counts.tombstones += 1;
+    });
+    if (counts.kept === 0) return undefined;
+    const mayNeedHorizon = counts.tombstones > 0 || rules.isExpiring === true;
+    if (counts.kept === kept.length && !mayNeedHorizon) return batch;
+    const { result } = await worker.run({ name: 'compact', batch, options: { ...rules, kept } });
+    return remainderOf(batch, result);
+  }
+
+  async #visitKeys(keys: BatchKeys, visit: Visit): Promise<void> {
+    await this.#budget.forEach(keyedRecords(keys), (record) => {
+      visit(record);
+      return true;
+    });
+  }
+}
+
+async function keysOf(worker: BatchWorker, batch: Uint8Array): Promise<BatchKeys> {
+  const { result } = await worker.run({ name: 'keys', batch, options: undefined });
+  if (!result.ok) throw TidemarkError.from(result);
+  return result;
+}
+
+function remainderOf(batch: Uint8Array, compacted: CompactedBatch): Remainder {
+  if (!compacted.ok) throw TidemarkError.from(compacted);
+  if (compacted.kept === 'some') return compacted.bytes;
+  return compacted.kept === 'all' ? batch : undefined;
+}

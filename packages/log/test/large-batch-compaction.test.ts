@@ -1,0 +1,60 @@
+import { BatchBuilder, compressionTypes, type CompressionType } from '@tidemark/record';
+import { SimBatchWorker, SimClock, simCodecs as codecs, SimPrng } from '@tidemark/simulation';
+import { expect } from 'chai';
+import { cleanAll, openCompacted, recordsOf, rollOver } from './compaction-story.ts';
+import { append, readAll } from './story.ts';
+
+/** Cleans batches that lose all, some and none of their records, before and after the delete horizon. */
+async function cleaned(compression: CompressionType, records: number, inlineBytes?: number) {
+  const clock = new SimClock();
+  const batchWorker = inlineBytes === undefined ? undefined : new SimBatchWorker(clock, inlineBytes);
+  const world = await openCompacted(
+    undefined,
+    { segmentBytes: 80 * records },
+    { clock, codecs, batchWorker },
+  );
+  const prng = new SimPrng(1);
+  for (const kind of ['replaced', 'replaced', 'random', 'random', 'deleted', 'unique']) {
+    const builder = new BatchBuilder({ capacityBytes: 256 });
+    for (let index = 0; index < records; index++) {
+      const key = Buffer.from(`${kind}-${kind === 'random' ? prng.below(records) : index}`);
+      builder.append(1_000 + index, key, kind === 'deleted' && index > 1 ? null : new Uint8Array(50));
+    }
+    const result = append(world.log, builder.build({ compression, codecs }).slice());
+    if (!result.ok) throw new Error(result.message);
+    await result.written;
+  }
+  let pauses = 0;
+  const setTimer = clock.setTimer.bind(clock);
+  clock.setTimer = (delayMs, callback) => {
+    if (delayMs === 0) pauses += 1;
+    return setTimer(delayMs, callback);
+  };
+  const states = [];
+  for (const nowMs of [10_000, 20_000]) {
+    await rollOver(world.log);
+    const [report] = await clock.settle(cleanAll(world, nowMs));
+    expect(report).include({ type: 'cleaned', isComplete: true });
+    states.push(await readAll(world.log), await recordsOf(world.log, codecs));
+  }
+  await world.folder.close();
+  return { states, pauses, tasks: batchWorker?.taskCount };
+}
+
+describe('compaction with a batch worker', () => {
+  for (const compression of compressionTypes) {
+    it(`writes the same batches, and pauses within large ones (${compression})`, async () => {
+      const { states, pauses, tasks } = await cleaned(compression, 600, 4_096);
+      expect(states).deep.equal((await cleaned(compression, 600)).states);
+      expect(tasks).above(12);
+      expect(pauses).above(tasks!);
+    });
+  }
+
+  it('handles small batches itself, and pauses between them', async () => {
+    const { states, pauses, tasks } = await cleaned('lz4', 14, 4_096);
+    expect(states).deep.equal((await cleaned('lz4', 14)).states);
+    expect(tasks).equal(0);
+    expect(pauses).above(0);
+  });
+});
