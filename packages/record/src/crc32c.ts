@@ -3,7 +3,21 @@
 
 import { crc32c as nativeCrc32c } from '@node-rs/crc32';
 
+/** Up to this length, such as that of most keys, a table is faster than the call of native code. */
+const SHORT_BYTES = 40;
+const POLYNOMIAL = 0x82f63b78;
+const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (-(crc & 1) & POLYNOMIAL);
+  return crc;
+});
+
 /** CRC32C of `bytes` from `start` to `end`, as an unsigned number. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  if (end - start <= SHORT_BYTES && end <= bytes.length) {
+    let crc = -1;
+    for (let at = start; at < end; at++) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
+    return ~crc >>> 0;
+  }
   return nativeCrc32c(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }

@@ -34,7 +34,7 @@ describe('CRC32C', () => {
 
   it('matches a bitwise implementation for any bytes and any range', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
+      fc.property(fc.uint8Array({ maxLength: 200, size: 'max' }), fc.nat(200), (bytes, cut) => {
         const start = Math.min(cut, bytes.length);
         expect(crc32c(bytes.subarray(start))).to.equal(slowCrc32c(bytes.subarray(start)));
         expect(crc32c(bytes, start)).to.equal(slowCrc32c(bytes.subarray(start)));
