@@ -6,6 +6,7 @@ import { failure, type Failure } from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
+  batchCrc,
   batchField,
   batchMagic,
   batchSizeBytes,
@@ -78,7 +79,7 @@ export class BatchValidation {
     }
     let fault = framingFault(this.#bytes, at, rules);
     if (fault === undefined) {
-      const batch = { at, ...readBatchHeader(this.#bytes, at), hasMarkedHeader: false, hasJobId: false };
+      const batch = headerAt(this.#bytes, at);
       fault = headerFault(batch, rules);
       if (fault === undefined) return batch;
     }
@@ -98,6 +99,15 @@ export class BatchValidation {
     if (fault !== undefined) this.#result = refuse(batch.at, fault);
     else if (this.#at === this.#bytes.length) this.#result = { ok: true, batches: this.#batches };
   }
+}
+
+/** Extends the header, because copying its fields with a spread takes longer than the rest of a small batch's validation. */
+function headerAt(bytes: Uint8Array, at: number): ValidatedBatch {
+  const batch = readBatchHeader(bytes, at) as ValidatedBatch & { at: number };
+  batch.at = at;
+  batch.hasMarkedHeader = false;
+  batch.hasJobId = false;
+  return batch;
 }
 
 /** Checks size, format and CRC, in this order, because each check makes the next one safe. */
@@ -132,7 +142,7 @@ function framingFault(bytes: Uint8Array, at: number, rules: ValidationRules): Ba
     const text = `declares a size of ${size} bytes, but only ${left} are left. Send complete batches.`;
     return { error: 'CORRUPT_MESSAGE', text };
   }
-  const { crc } = readBatchHeader(bytes, at);
+  const crc = batchCrc(bytes, at);
   const computed = computeBatchCrc(bytes, at);
   if (crc !== computed) {
     const text = `has CRC ${hex(crc)} in its header, but its data has CRC ${hex(computed)}. It was corrupted in transit: send it again.`;

@@ -134,7 +134,8 @@ export class LeaderSession<P> {
     session.expected += 1;
     session.lastHeardMs = nowMs;
     session.creditBytes = Math.max(session.creditBytes, message.creditBytes);
-    return { ...this.#news(session, message), reset: undefined, ...(age > 0 ? { ended } : {}) };
+    const news = this.#news(session, message);
+    return age > 0 ? { ...news, ended } : news;
   }
 
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
@@ -305,7 +306,7 @@ export class LeaderSession<P> {
   #news(
     session: Session<P>,
     { unsubscribed, subscribed, acknowledged, logStarts }: FollowerMessage,
-  ): Omit<LeaderReceived<P>, 'reset'> {
+  ): LeaderReceived<P> {
     const ended: P[] = [];
     for (const number of unsubscribed) {
       const slot = session.slots.get(number);
@@ -327,7 +328,7 @@ export class LeaderSession<P> {
       if (slot === undefined) return [];
       return [{ partition: slot.partition, brokerEpoch, leaderEpoch: slot.leaderEpoch, logStartOffset }];
     });
-    return { subscriptions: subscribed, acknowledged: news, logStarts: started, ended };
+    return { reset: undefined, subscriptions: subscribed, acknowledged: news, logStarts: started, ended };
   }
 
   #isProgressDue(session: Session<P>, nowMs: number): boolean {

@@ -178,14 +178,14 @@ export class ProducePath {
   }
 
   #production(request: ProduceRequest, attempts: readonly Attempted[]): Production {
-    const writes: Promise<unknown>[] = [];
+    const writes: Promise<void>[] = [];
     for (const [at, attempt] of attempts.entries()) {
       if (!('appended' in attempt)) continue;
       // `acknowledged` reports a failed write to the producer.
       const reverted = (): void => this.#firstSequences.rejected(request.partitions[at]!, attempt.partition);
       writes.push(attempt.appended.written.catch(reverted));
     }
-    const released = writes.length === 0 ? NOTHING : Promise.all(writes).then(() => undefined);
+    const released = writes.length <= 1 ? (writes[0] ?? NOTHING) : Promise.all(writes).then(() => undefined);
     return { outcomes: this.#settle(request, attempts), released };
   }
 
@@ -355,36 +355,35 @@ export class ProducePath {
     });
   }
 
-  async #settle(request: ProduceRequest, attempts: readonly Attempted[]): Promise<readonly ProduceOutcome[]> {
-    const pending = attempts.filter((each) => 'acknowledged' in each);
-    const failures = pending.length === 0 ? [] : await this.#acknowledgements(request, pending);
-    let next = 0;
-    return attempts.map((attempt) => {
-      if (!('acknowledged' in attempt)) return attempt;
-      const failed = failures[next++];
-      return failed === undefined ? receiptOf(attempt) : outcomeOf(attempt.partition, failed);
+  /** Counts instead of combining promises, which would take a dozen more for each request. */
+  #settle(
+    { acks, timeoutMs }: ProduceRequest,
+    attempts: readonly Attempted[],
+  ): Promise<readonly ProduceOutcome[]> {
+    return new Promise((resolve, reject) => {
+      const outcomes = attempts.map((each) => ('acknowledged' in each ? undefined : each));
+      const finish = (): void => {
+        timer.cancel();
+        resolve(outcomes.map((outcome, at) => outcome ?? timedOut(attempts[at] as Attempt, acks, timeoutMs)));
+      };
+      const timer = this.#clock.setTimer(timeoutMs, finish);
+      let pending = 0;
+      attempts.forEach((attempt, at) => {
+        if (!('acknowledged' in attempt)) return;
+        pending += 1;
+        attempt.acknowledged.then((failed) => {
+          outcomes[at] = failed === undefined ? receiptOf(attempt) : outcomeOf(attempt.partition, failed);
+          if (--pending === 0) finish();
+        }, reject);
+      });
+      if (pending === 0) finish();
     });
   }
+}
 
-  async #acknowledgements(
-    request: ProduceRequest,
-    pending: readonly Attempt[],
-  ): Promise<readonly (Failure | undefined)[]> {
-    const late = failure(
-      'REQUEST_TIMED_OUT',
-      `acks=${request.acks} was not satisfied within ${request.timeoutMs} ms; the batch may still be committed`,
-    );
-    let expire: (value: Failure) => void = () => undefined;
-    const expired = new Promise<Failure>((resolve) => {
-      expire = resolve;
-    });
-    const timer = this.#clock.setTimer(request.timeoutMs, () => expire(late));
-    const failures = await Promise.all(
-      pending.map((attempt) => Promise.race([attempt.acknowledged, expired])),
-    );
-    timer.cancel();
-    return failures;
-  }
+function timedOut({ partition }: Attempt, acks: AcksLevel, timeoutMs: number): ProduceOutcome {
+  const message = `acks=${acks} was not satisfied within ${timeoutMs} ms; the batch may still be committed`;
+  return outcomeOf(partition, failure('REQUEST_TIMED_OUT', message));
 }
 
 /** Rejects internal topics. */
@@ -419,25 +418,20 @@ function acknowledgement(
   appended: Appended,
   acks: AcksLevel,
 ): Promise<Failure | undefined> {
-  const written = appended.written.then(
-    () => undefined,
-    (cause: unknown) => unwritten(partition, cause),
-  );
   switch (acks) {
     case 'none':
       return Promise.resolve(undefined);
     case 'leader':
-      return written.then((failed) => failed ?? partition.isolation);
+      return appended.written.then(
+        () => partition.isolation,
+        (cause: unknown) => unwritten(partition, cause),
+      );
     case 'all':
       // Whichever comes first: the commit, or a failed write, after which the batch cannot be committed.
-      return Promise.race([
-        partition.whenCommitted(endOf(appended.lastOffset)),
-        new Promise<Failure>((resolve) => {
-          void written.then((failed) => {
-            if (failed !== undefined) resolve(failed);
-          });
-        }),
-      ]);
+      return new Promise((resolve) => {
+        void partition.whenCommitted(endOf(appended.lastOffset)).then(resolve);
+        appended.written.catch((cause: unknown) => resolve(unwritten(partition, cause)));
+      });
   }
 }
 
