@@ -85,7 +85,20 @@ export class MetadataImage {
 
   /** `index` is passed if it was kept up to date. Otherwise, it is computed on first access. */
   constructor(parts: ImageParts, index?: ReplicaIndex) {
-    this.parts = parts;
+    // The result of a spread can get a new hidden class each time. Each change of the metadata would then deoptimize the code of all requests.
+    this.parts = {
+      offset: parts.offset,
+      clusterId: parts.clusterId,
+      features: parts.features,
+      brokers: parts.brokers,
+      topics: parts.topics,
+      topicIds: parts.topicIds,
+      partitionCount: parts.partitionCount,
+      brokerConfigs: parts.brokerConfigs,
+      nextProducerId: parts.nextProducerId,
+      tables: parts.tables,
+      access: parts.access,
+    };
     this.#index = index;
   }
 
