@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 /** Small buffers are cut from slabs of this size, which the garbage collector frees. */
 export const SLAB_BYTES = 8 * 1024;
 /** Default limit for the unused buffers of a pool, in bytes. */
-export const MAX_IDLE_BUFFER_BYTES = 16 * MIB;
+export const MAX_IDLE_BUFFER_BYTES = 24 * MIB;
 const CLASSES_PER_DOUBLING = 4;
 
 export interface BufferPoolOptions {
@@ -80,8 +80,12 @@ export class BufferPool {
    * limit what they hold. A pooled buffer is less than twice as large as its view.
    */
   acquire(sizeBytes: number): Uint8Array {
-    if (sizeBytes < this.#minPooledBytes) return this.#fromSlab(sizeBytes);
-    const sizeClass = this.#classFor(sizeBytes);
+    return sizeBytes < this.#minPooledBytes ? this.#fromSlab(sizeBytes) : this.acquireUnshared(sizeBytes);
+  }
+
+  /** Like `acquire`, for bytes that are kept for long. A small buffer then does not keep a slab in memory. */
+  acquireUnshared(sizeBytes: number): Uint8Array {
+    const sizeClass = sizeBytes < this.#minPooledBytes ? undefined : this.#classFor(sizeBytes);
     if (sizeClass === undefined) return new Uint8Array(sizeBytes);
     sizeClass.lastUse = ++this.#acquisitions;
     const buffer = this.#takeIdle(sizeClass) ?? new PooledBuffer(sizeClass, this.#free);

@@ -274,10 +274,10 @@ const logSpecs = {
     dynamic: true,
     doc: 'With CreateTime, how far the timestamp of a record may be in the future.',
   }),
-  'log.tail.bytes': long(64 * MIB, {
+  'log.tail.bytes': long(16 * MIB, {
     unit: 'bytes',
     own: true,
-    doc: 'Memory for the newest batches of all partitions. Consumers and followers that are close to the end of the log read from this memory instead of the disk. The default is lower if the node has little memory.',
+    doc: 'Memory for the newest batches of the partitions that this broker leads. Consumers and followers that are close to the end of the log read from this memory instead of the disk. The default is lower if the node has little memory.',
   }),
   'log.index.cache.bytes': long(32 * MIB, {
     min: MIB,

@@ -1,20 +1,26 @@
 // Keeps the latest batches of each partition in memory, so that reads near the log end need no disk access. All partitions of a folder
 // share one budget, and the oldest append is evicted first. Contract: the budget counts the memory that is really retained. A view keeps
 // its whole buffer alive, so a buffer is charged completely, once, as long as the cache contains a view of it. A small view of a large
-// buffer is copied instead.
+// buffer is copied instead. Small appends are joined, so that the garbage collector has few entries to trace and readers get them as one part.
 
-import { type BufferPool, isSparseView, releaseBytes, retainBytes } from '@tidemark/core';
+import { type BufferPool, isSparseView, releaseBytes, retainBytes, SLAB_BYTES } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/record';
 
 /** Memory overhead per entry. */
 const ENTRY_OVERHEAD_BYTES = 160;
+/** Appends up to this size are joined. */
+const MAX_JOINED_BYTES = SLAB_BYTES / 4;
+/** Partitions with fewer entries get no spare bytes, because most would stay unused. */
+const BUSY_ENTRIES = 16;
 
 interface TailEntry {
   readonly owner: TailCache;
   readonly baseOffset: number;
-  readonly endOffset: number;
+  endOffset: number;
   /** Cleared when the entry is evicted, because the entry can stay in the queue for a while. */
   bytes: Uint8Array;
+  /** Free space behind `bytes` for further small appends. */
+  spareBytes: number;
   isLive: boolean;
 }
 
@@ -99,9 +105,31 @@ export class TailCache {
       this.clear();
       return;
     }
-    const kept = isOwned && !isSparseView(bytes) ? bytes : this.#budget.pool.copy(bytes);
-    if (kept === bytes) retainBytes(bytes);
-    const entry: TailEntry = { owner: this, baseOffset, endOffset, bytes: kept, isLive: true };
+    if (bytes.length <= MAX_JOINED_BYTES) this.#join(bytes, baseOffset, endOffset);
+    else if (isOwned && !isSparseView(bytes)) {
+      retainBytes(bytes);
+      this.#push(bytes, 0, baseOffset, endOffset);
+    } else this.#push(this.#budget.pool.copy(bytes), 0, baseOffset, endOffset);
+  }
+
+  #join(bytes: Uint8Array, baseOffset: number, endOffset: number): void {
+    const last = this.#entries.at(-1);
+    if (last?.isLive === true && bytes.length <= last.spareBytes) {
+      const usedBytes = last.bytes.length;
+      last.bytes = new Uint8Array(last.bytes.buffer, last.bytes.byteOffset, usedBytes + bytes.length);
+      last.bytes.set(bytes, usedBytes);
+      last.spareBytes -= bytes.length;
+      last.endOffset = endOffset;
+      return;
+    }
+    const isBusy = this.#entries.length - this.#head >= BUSY_ENTRIES;
+    const buffer = this.#budget.pool.acquireUnshared(isBusy ? SLAB_BYTES : bytes.length);
+    buffer.set(bytes);
+    this.#push(buffer.subarray(0, bytes.length), buffer.length - bytes.length, baseOffset, endOffset);
+  }
+
+  #push(bytes: Uint8Array, spareBytes: number, baseOffset: number, endOffset: number): void {
+    const entry: TailEntry = { owner: this, baseOffset, endOffset, bytes, spareBytes, isLive: true };
     this.#entries.push(entry);
     this.#budget.charge(entry);
   }
