@@ -1,18 +1,13 @@
 #!/usr/bin/env node
 // The entry point of the `tidemark` command: connects the command to the streams and signals of the process. To start quickly, each command loads its own
 // code only when it runs.
-import { setFlagsFromString } from 'node:v8';
 import { write } from './command-context.ts';
 import { exitCodes } from './exit.ts';
+import { tuneHeap } from './heap-settings.ts';
 import { Interruption } from './interruption.ts';
 import { runCommandLine } from './run-command-line.ts';
 
-// V8 counts buffers towards the heap size. The heap is small (about 14 MB of objects), so with the default settings every few MB of batches
-// trigger a full garbage collection, which takes a fifth of a busy server's CPU time. Letting the heap grow to four times its live size
-// costs about 20 MB and avoids almost all of these collections.
-setFlagsFromString('--heap-growing-percent=300');
-// By default, a background thread frees unused buffers. Without a free core it falls behind, and the process grows past its memory limits.
-setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+tuneHeap(process.argv[2] === 'server');
 
 const SIGNAL_EXIT = { SIGINT: 130, SIGTERM: 143 } as const;
 

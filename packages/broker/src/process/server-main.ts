@@ -4,7 +4,7 @@
 // Exit codes: 0 after SIGTERM or SIGINT, even during startup; 1 if the node refuses to start or its disk has failed; 70 (EX_SOFTWARE) for a
 // bug. If the disk hangs, the process ends with SIGKILL instead; see `process-exit.ts`.
 
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
 import {
   brokerConfigs,
   describeProblems,
@@ -17,7 +17,6 @@ import {
 import { createLogger } from './logger.ts';
 import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
 import { withMemoryDefaults } from './memory-defaults.ts';
-import { memoryShareBytes } from './memory-limit.ts';
 import { ProcessExit } from './process-exit.ts';
 import { StartupError } from '@tidemark/runtime';
 
@@ -32,7 +31,6 @@ const EXIT_REFUSED = 1;
 const EXIT_BUG = 70;
 /** After this time, functions that are called are worth optimizing. Before, compiling them only delays the start. */
 const STARTED_MS = 10_000;
-const MAX_HEAP_SHARE = 0.6;
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 
 /** Runs until a signal arrives and returns the exit code. Exits the process directly after a fatal failure. Never throws. */
@@ -40,7 +38,6 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const resolved = resolveConfig(brokerConfigs, options);
   if (!resolved.ok) return refuse(describeProblems(resolved.problems));
   const config = withMemoryDefaults(resolved.config);
-  collectSoonerIfSmall(config);
   const log = createLogger(config.get('logging.level'), { node: config.get('node.id') });
   log.info({ settings: settingsGiven(config) }, 'configuration');
   for (const { name, source, reason } of resolved.ignored) {
@@ -116,15 +113,6 @@ export async function runServer(options: ServerOptions): Promise<number> {
  */
 function optimizeSooner(): void {
   if (Number(process.versions.node.split('.')[0]) < 22) setFlagsFromString('--interrupt-budget=10000');
-}
-
-/**
- * Node gives the heap half of the memory, but at least 256 MiB, and does not see the limits of higher control groups. The heap limit cannot be
- * changed in a running process. If it is too high, the heap must stay close to its live size instead.
- */
-function collectSoonerIfSmall(config: BrokerConfig): void {
-  if (getHeapStatistics().heap_size_limit > memoryShareBytes(config) * MAX_HEAP_SHARE)
-    setFlagsFromString('--heap-growing-percent=50');
 }
 
 /** Returns all settings that differ from the defaults, with their sources. Sensitive values are hidden. */

@@ -1,0 +1,29 @@
+// Tunes V8's garbage collector for this process. It cannot be done with options of Node, because users start the command in many ways.
+
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+
+/** Both semi-spaces. Node 20 lets them grow to 32 MiB and Node 24 to 128 MiB, mostly while it loads modules. */
+const YOUNG_GENERATION_BYTES = 16 * 1024 * 1024;
+
+/** Call this before the code of the command is loaded. */
+export function tuneHeap(isServer: boolean): void {
+  // V8 counts buffers towards the heap size. The heap is small, so with the default settings every few MB of batches trigger a full garbage
+  // collection. A server reuses its buffers, and needs less headroom.
+  setFlagsFromString(`--heap-growing-percent=${isServer ? 50 : 300}`);
+  // By default, a background thread frees unused buffers. Without a free core it falls behind, and the process grows past its memory limits.
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  if (isServer && !/semi.space/.test(`${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS']}`))
+    limitYoungGeneration();
+}
+
+/** The maximum size cannot be changed in a running process, but the factor by which it grows can. */
+function limitYoungGeneration(): void {
+  let factor = 2;
+  new PerformanceObserver(() => {
+    const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
+    const wanted = (young?.space_size ?? 0) > 0.75 * YOUNG_GENERATION_BYTES ? 1 : 2;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  }).observe({ type: 'gc' });
+}
