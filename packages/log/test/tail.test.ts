@@ -1,3 +1,5 @@
+import { BufferLease, BufferPool } from '@tidemark/core';
+import { batchBaseOffset } from '@tidemark/record';
 import { expect } from 'chai';
 import {
   append,
@@ -72,6 +74,63 @@ describe('the in-memory tail', () => {
     const result = append(log, slab.subarray(1000, 1000 + small.length), { handOver: true });
     if (result.ok) await result.written;
     expect(world.folder.tailBytes).to.be.within(100_000, 102_000);
+    await world.folder.close();
+  });
+
+  it('joins the small appends of a busy partition, and still returns exactly what is requested', async () => {
+    const world = await openFolder(undefined, { tailBytes: 1 << 20 });
+    const log = await openLog(world);
+    for (let index = 0; index < 40; index++) await appended(log);
+    const read = await log.read(at(20), { maxBytes: 1e6, upTo: at(23), atLeastOne: true });
+    await appended(log);
+    expect(read.ok && read.parts.map((part) => batchBaseOffset(part))).to.deep.equal([20]);
+    expect(read).to.include({ nextOffset: 23, sizeBytes: 3 * batchOf().length });
+    await world.folder.close();
+  });
+
+  it('shares a read between readers at the same position, within their limits and until a truncation', async () => {
+    const world = await openFolder(undefined, { tailBytes: 1 << 20 });
+    const log = await openLog(world);
+    const partsOf = async (maxBytes: number) => {
+      const read = await log.read(at(0), { maxBytes, upTo: at(2), atLeastOne: true });
+      return read.ok ? read.parts : [];
+    };
+    for (const text of ['a', 'b']) await appended(log, { text });
+    const first = await partsOf(1e6);
+    expect(await partsOf(1e5)).to.equal(first);
+    expect(await partsOf(1)).to.deep.equal(first.slice(0, 1));
+    await log.truncateTo(at(0));
+    for (const text of ['c', 'd']) await appended(log, { text });
+    expect(await partsOf(1e6)).to.not.deep.equal(first);
+    await world.folder.close();
+  });
+
+  it('keeps evicted batches valid for a reader until its lease ends, and for ever without one', async () => {
+    for (const lease of [new BufferLease(), undefined]) {
+      const buffers = new BufferPool({ poison: true });
+      const world = await openFolder(undefined, { tailBytes: 1 << 20, buffers });
+      const log = await openLog(world);
+      await appended(log, { valueBytes: 10_000 });
+      const read = await log.read(at(0), { maxBytes: 1, upTo: at(1), atLeastOne: true, lease });
+      await world.folder.close();
+      expect(read.ok && batchBaseOffset(read.parts[0]!)).to.equal(0);
+      lease?.release();
+      expect([buffers.usedCount, buffers.idleBytes > 0]).to.deep.equal([0, lease !== undefined]);
+    }
+  });
+
+  it('is replaced by a read of little more than the requested batch', async () => {
+    const world = await openFolder(undefined, { tailBytes: 0 });
+    const log = await openLog(world, { ...smallSegments, segmentBytes: 1e7 });
+    for (let index = 0; index < 5; index++) await appended(log, { valueBytes: 600_000 });
+    let readBytes = 0;
+    world.disk.observe((step, phase) => {
+      if (phase === 'before' && step.operation === 'read') readBytes += step.bytes;
+    });
+    expect(await log.read(at(2), { maxBytes: 1e6, upTo: at(5), atLeastOne: true })).to.include({
+      nextOffset: 3,
+    });
+    expect(readBytes).to.be.within(600_000, 700_000);
     await world.folder.close();
   });
 

@@ -85,6 +85,8 @@ export class TailCache {
   readonly #budget: TailBudget;
   #entries: TailEntry[] = [];
   #head = 0;
+  /** The last read that reached its limit. Consumers and followers at the same position share it. */
+  #shared: { readonly offset: number; readonly range: BatchRange } | undefined;
 
   constructor(budget: TailBudget) {
     this.#budget = budget;
@@ -138,6 +140,7 @@ export class TailCache {
     const oldest = this.#entries[this.#head];
     if (oldest === undefined) return;
     this.#head += 1;
+    this.#shared = undefined;
     this.#budget.refund(oldest);
     if (this.#head > 256 && this.#head * 2 > this.#entries.length) {
       this.#entries = this.#entries.slice(this.#head);
@@ -160,6 +163,7 @@ export class TailCache {
       this.#budget.refund(this.#entries[index]!);
     }
     this.#entries = [];
+    this.#shared = undefined;
     this.#head = 0;
   }
 
@@ -168,6 +172,15 @@ export class TailCache {
    * not below `startOffset`. The parts are borrowed.
    */
   read(offset: number, limit: number, maxBytes: number, atLeastOne: boolean): BatchRange {
+    const shared = this.#shared;
+    if (shared?.offset === offset && shared.range.nextOffset === limit && shared.range.sizeBytes <= maxBytes)
+      return shared.range;
+    const range = this.#collect(offset, limit, maxBytes, atLeastOne);
+    if (range.nextOffset === limit) this.#shared = { offset, range };
+    return range;
+  }
+
+  #collect(offset: number, limit: number, maxBytes: number, atLeastOne: boolean): BatchRange {
     const parts: Uint8Array[] = [];
     let sizeBytes = 0;
     let nextOffset = offset;
