@@ -2,7 +2,7 @@
 // links inside the folder are followed, because only the operator can create them. Every failure is a DiskError.
 
 import { close, constants, fsync, open } from 'node:fs';
-import { mkdir, readdir, rename, rm, stat, unlink, utimes } from 'node:fs/promises';
+import { lstat, mkdir, readdir, rename, rm, stat, unlink, utimes } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import {
   DiskError,
@@ -80,10 +80,14 @@ export class NodeDisk implements Disk {
     const absolute = this.#absolute(path, 'removeTree');
     if (absolute === this.root) throw new DiskError('EINVAL', path, 'removeTree');
     try {
-      await rm(absolute, { recursive: true, force: true });
+      // `rm` removes all files of a directory at once, which would fill the thread pool.
+      const isDirectory = (await lstat(absolute)).isDirectory();
+      const entries = isDirectory ? (await readdir(absolute)).map((name) => join(absolute, name)) : [];
+      for (const each of [...entries, absolute]) await rm(each, { recursive: true, force: true });
     } catch (error) {
-      // A component of the path is a file, so there is nothing to remove.
-      if (errnoOf(error) !== 'ENOTDIR') throw diskError(error, path, 'removeTree');
+      // With ENOTDIR, a component of the path is a file. So there is nothing to remove either.
+      if (errnoOf(error) !== 'ENOENT' && errnoOf(error) !== 'ENOTDIR')
+        throw diskError(error, path, 'removeTree');
     }
   }
 

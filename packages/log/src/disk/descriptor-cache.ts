@@ -28,6 +28,8 @@ export interface DescriptorCacheOptions {
 
 /** More operations would only wait in the thread pool, where an urgent one cannot overtake them. */
 const MAX_OPERATIONS = 64;
+/** Removing a large file takes one of Node's four threads for a long time. Appends need the others. */
+const MAX_TREE_REMOVALS = 2;
 const EXHAUSTED_BACKOFF_MS = 100;
 const EXHAUSTED_REPORT_MS = 60_000;
 
@@ -39,6 +41,7 @@ export class DescriptorCache implements Disk {
   readonly #options: DescriptorCacheOptions;
   /** Fewer operations run than there are descriptors, so an operation never waits for another one's descriptor. */
   readonly #operations: Semaphore;
+  readonly #treeRemovals = new Semaphore(MAX_TREE_REMOVALS);
   /** The rest of the limit is for operations on directories, which use a descriptor while they run. */
   readonly #maxFileDescriptors: number;
   /** The files that have a descriptor or are getting one, least recently used first. */
@@ -100,7 +103,9 @@ export class DescriptorCache implements Disk {
   }
 
   removeTree(path: string): Promise<void> {
-    return this.#change([path], () => this.#withDescriptor(() => this.#disk.removeTree(path)));
+    return this.#treeRemovals.run(() =>
+      this.#change([path], () => this.#withDescriptor(() => this.#disk.removeTree(path))),
+    );
   }
 
   stat(path: string): Promise<FileStat | undefined> {
