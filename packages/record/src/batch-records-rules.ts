@@ -11,6 +11,8 @@ import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import { hasHeaderWith, readHeaders, viewOf } from './record-header.ts';
 
 const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
+/** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
+const MAX_HEADERS = 100_000;
 
 const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
 
@@ -72,6 +74,11 @@ function walkFault(
     if (frame.keyLength < 0 && rules.requireKeys === true && !batch.isControl) {
       const text = `has no key in record ${index} of ${recordCount}, but the topic is compacted (cleanup.policy). Set a key for every record.`;
       return { ...invalid(text), records: invalidRecords(bytes, start, end, batch, rules) };
+    }
+    if (frame.headerCount > MAX_HEADERS && dense) {
+      return invalid(
+        `has ${frame.headerCount} headers in record ${index}, above the limit of ${MAX_HEADERS}. Put the data into the value.`,
+      );
     }
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
       batch.hasMarkedHeader = hasHeaderWith(bytes, frame, markedHeader);

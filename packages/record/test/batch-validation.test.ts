@@ -1,5 +1,11 @@
-import { failure, type ErrorName } from '@tidemark/core';
-import { BatchBuilder, validateBatches, type Codecs, type ValidationRules } from '@tidemark/record';
+import { type ErrorName, failure, type LeaderEpoch, type Offset } from '@tidemark/core';
+import {
+  BatchBuilder,
+  type Codecs,
+  rewriteBatch,
+  validateBatches,
+  type ValidationRules,
+} from '@tidemark/record';
 import { expect } from 'chai';
 import {
   batchAround,
@@ -489,5 +495,25 @@ describe('Keys of a compacted topic', () => {
     const packed = builder.build({ compression: 'gzip', codecs: without.codecs }).slice();
     refused(packed, 'INVALID_RECORD', 'no key in record 0 of 1', { ...keys, codecs: without.codecs });
     accepted(packed, { ...keys, codecs: withKey.codecs });
+  });
+});
+
+describe('the headers of a record', () => {
+  it('are limited for producers, but not for what is already stored', () => {
+    const withHeaders = (length: number): Uint8Array => {
+      const builder = new BatchBuilder({ capacityBytes: 1 << 19 });
+      builder.append(
+        T0,
+        null,
+        null,
+        Array.from({ length }, () => ({ key: 'k', value: null })),
+      );
+      return builder.build();
+    };
+    accepted(withHeaders(100_000));
+    refused(withHeaders(100_001), 'INVALID_RECORD', '100001 headers in record 0, above the limit of 100000');
+    const stored = withHeaders(100_001);
+    rewriteBatch(stored, 0, 0 as Offset, 0 as LeaderEpoch);
+    accepted(stored, { origin: 'replica' });
   });
 });
