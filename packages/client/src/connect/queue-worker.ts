@@ -96,10 +96,9 @@ export class QueueWorker<T> implements WorkerLoop {
   async run(): Promise<void> {
     const { setUp, concurrency } = this.#options;
     await setUp();
-    await this.#consumer.run(
-      (job) => (replyAddress(job.record.headers) === undefined ? this.#process(job) : this.#respond(job)),
-      { concurrency },
-    );
+    await this.#consumer.run((job) => (isRequest(job) ? this.#respond(job) : this.#process(job)), {
+      concurrency,
+    });
   }
 
   async close(timeout: AbortSignal): Promise<void> {
@@ -148,4 +147,10 @@ export class QueueWorker<T> implements WorkerLoop {
   #reply(job: LockedJob, { value, headers }: Reply): Promise<boolean> {
     return this.#consumer.reply(job, value, { headers, evenIfLate: true });
   }
+}
+
+/** A request of this client has a time of expiry unless it was resent. No caller waits for that copy, so an error in a reply would be lost. */
+function isRequest({ record }: LockedJob): boolean {
+  const address = replyAddress(record.headers);
+  return address !== undefined && (address.requesterId === undefined || address.expiresAtMs !== undefined);
 }

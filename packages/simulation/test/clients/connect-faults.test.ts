@@ -259,6 +259,19 @@ describe('the setup of a queue', () => {
 
 describe('a worker of a queue', () => {
   it(
+    'retries a resent request, and keeps it if it fails again',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue('jobs', { attempts: 2, backoff: 0 });
+      expect(await failureOf(queue.request(1, { timeout: '2s' }))).to.include('REQUEST_TIMED_OUT');
+      let attempts = 0;
+      queue.process(() => Promise.reject(new Error(`attempt ${++attempts}`)));
+      await scene.until(async () => (await queue.resendAll()) === 1);
+      await scene.pause(1_000);
+      expect((await queue.list('dead')).map(({ lastError }) => lastError)).to.deep.equal(['attempt 2']);
+    }),
+  );
+
+  it(
     'keeps the causes of errors, and continues if onError throws',
     story(async (scene) => {
       const warnings: string[] = [];
