@@ -63,7 +63,10 @@ export class StickyPartition {
   }
 
   current(info: TopicInfo): number {
-    return this.#partition < 0 ? this.next(info) : this.#partition;
+    // A recreated topic can have fewer partitions.
+    return this.#partition < 0 || this.#partition >= info.partitions.length
+      ? this.next(info)
+      : this.#partition;
   }
 
   /**

@@ -163,6 +163,8 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#undelivered = new UndeliveredBatches({
       ...{ clock, deliveryTimeoutMs: settings.deliveryTimeoutMs, identity: this.#identity },
       ...{ accumulator: this.#accumulator, sender: this.#sender },
+      metadata,
+      unknownTopicTimeoutMs: settings.unknownTopicTimeoutMs,
       onFailed: (batch, error) => this.#settled(batch, undefined, error),
       onReleased: (batch) => this.#released(batch),
     });
@@ -170,6 +172,7 @@ export class Producer<K = Bytes, V = Bytes> {
     metadata.onChange(() => {
       this.#accumulator.metadataChanged();
       this.#sender.leadersChanged();
+      this.#undelivered.metadataChanged();
     });
     this.#transactions?.start();
   }

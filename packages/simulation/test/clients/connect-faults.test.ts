@@ -205,6 +205,22 @@ describe('close() of connect()', () => {
 
 describe('the setup of a queue', () => {
   it(
+    'does not leave jobs waiting for partitions that a recreated topic lacks',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue<number>('jobs', { partitions: 8 });
+      const addAll = (): Promise<string[]> =>
+        Promise.all([undefined, 'a', 'b', 'c'].map((key) => failureOf(queue.add(1, { key }))));
+      await addAll();
+      await scene.admin.deleteTopic('jobs');
+      await scene.admin.createTopic({ name: 'jobs', partitions: 1 });
+      const startMs = scene.nowMs;
+      expect((await addAll()).join()).to.include('does not exist: topic "jobs" has 1 partition');
+      expect(scene.nowMs - startMs).to.be.below(5_000);
+      expect(new Set(await addAll())).to.deep.equal(new Set(['no error']));
+    }),
+  );
+
+  it(
     'is repeated for topics that were deleted',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0, partitions: 2 });
