@@ -9,7 +9,7 @@ export interface Write {
   readonly record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
   readonly setUp: () => Promise<unknown>;
-  /** Called when the record is stored, unless it is part of a transaction. Must not reject. */
+  /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
 }
 

@@ -6,6 +6,7 @@ import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import { pause } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
+import type { Receipt } from '../producer/receipt.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
@@ -86,9 +87,13 @@ export class TransactionWriter {
     const producer = (this.#producer ??= this.#newProducer());
     const topics = new Set(writes.map(({ record }) => record.topic));
     for (const topic of topics) this.#stalled.began(topic);
+    const stored = new Map<NonNullable<Write['onStored']>, Promise<Receipt>>();
     try {
       await producer.transaction(async (transaction) => {
-        for (const { record } of writes) void transaction.send(record);
+        for (const { record, onStored } of writes) {
+          const receipt = transaction.send(record);
+          if (onStored !== undefined) stored.set(onStored, receipt);
+        }
         if (consumed !== undefined) await transaction.sendOffsets(consumed.consumer, consumed.offsets);
       });
     } catch (error) {
@@ -104,6 +109,7 @@ export class TransactionWriter {
     } finally {
       for (const topic of topics) this.#stalled.ended(topic);
     }
+    for (const [onStored, receipt] of stored) await onStored((await receipt).topicId);
   }
 
   #newProducer(): Producer {

@@ -205,6 +205,23 @@ describe('close() of connect()', () => {
 
 describe('the setup of a queue', () => {
   it(
+    'is repeated by a transaction if another client has recreated the topic',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      const add = (): Promise<unknown> =>
+        tidemark.transaction((transaction) => queue.add(1, { transaction }));
+      await add();
+      await scene.admin.deleteTopic('jobs');
+      await scene.admin.createTopic({ name: 'jobs' });
+      await add();
+      const [described] = await scene.admin.describeConfigs([{ type: 'topic', name: 'jobs' }]);
+      expect(described!.entries.find(({ name }) => name === 'share.retention.groups')!.value).to.equal(
+        'jobs',
+      );
+    }),
+  );
+
+  it(
     'does not leave jobs waiting for partitions that a recreated topic lacks',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue<number>('jobs', { partitions: 8 });
