@@ -354,7 +354,9 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(async () => {
       if (!this.#isInUse && (await isUnusedQueue(provisioner, this.name))) return otherwise;
       await this.#setUpToAdd();
-      return work(provisioner.admin);
+      // The call waits for a deleted topic, as a write does.
+      provisioner.writes.began(this.name);
+      return work(provisioner.admin).finally(() => provisioner.writes.ended(this.name));
     });
   }
 

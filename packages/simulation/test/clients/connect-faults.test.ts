@@ -205,6 +205,20 @@ describe('close() of connect()', () => {
 
 describe('the setup of a queue', () => {
   it(
+    'is repeated by a call that looks for jobs in a deleted topic',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      await queue.add(1);
+      await scene.admin.deleteTopic('jobs');
+      await scene.pause(500);
+      expect(await queue.counts()).to.include({ waiting: 0 });
+      await scene.admin.deleteTopic('jobs');
+      await scene.pause(500);
+      expect(await queue.cancel('x')).to.equal('not-found');
+    }),
+  );
+
+  it(
     'is repeated by a transaction if another client has recreated the topic',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue('jobs');
