@@ -1,5 +1,5 @@
 // `tidemark server` as a process: rejected configurations, recovery after a kill, and shutdown.
-import { connect } from '@tidemark/client';
+import { Admin, connect } from '@tidemark/client';
 import { expect } from 'chai';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -143,9 +143,17 @@ describe('tidemark server', function () {
     );
     // Topics are created on first use here, but not with the settings that a queue needs.
     const tidemark = connect(addresses.CLIENT);
-    await tidemark.queue('jobs', { partitions: 2 }).add(1);
-    await tidemark.close();
+    const jobs = tidemark.queue('jobs', { partitions: 2 });
+    await jobs.add(1);
     expect((await runCommand(['topic', 'describe', 'jobs', ...brokers])).stdout).to.match(/^PARTITIONS +2$/m);
+    const admin = new Admin({ brokers: [addresses.CLIENT] });
+    for (const use of [() => jobs.counts(), () => jobs.add(2)]) {
+      await admin.deleteTopic('jobs');
+      await use();
+      expect((await admin.describeTopic('jobs')).partitions).to.have.length(2);
+    }
+    await admin.close();
+    await tidemark.close();
     dev.process.kill('SIGINT');
     expect((await dev.result).code).to.equal(0);
     const left = await runCommand(['log', 'dump', join(data, 'orders-0', '00000000000000000000.log')]);

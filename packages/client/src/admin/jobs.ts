@@ -246,7 +246,7 @@ export class JobCalls {
   }
 
   async #partitions(topic: string): Promise<readonly TopicPartition[]> {
-    const [described] = await this.#admin.describeTopics([topic]);
+    const [described] = await this.#admin.describeTopics([topic], { skipTopicCreation: true });
     // The broker that has responded may not know a new topic yet.
     const { partitions } =
       described!.error === undefined

@@ -45,7 +45,9 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   configOf(clientConfigs, options.config);
   const { onError = warnOfError, ...shared } = options;
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
-  return new Tidemark(new SharedClients({ ...shared, brokers: addresses }, guarded(onError)));
+  // A broker would create a deleted topic without its partitions and settings.
+  const clientOptions = { ...shared, brokers: addresses, skipTopicCreation: true };
+  return new Tidemark(new SharedClients(clientOptions, guarded(onError)));
 }
 
 export class Tidemark {

@@ -27,6 +27,7 @@ export interface MetadataOptions {
   readonly unknownTopicTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly retryBackoff: BackoffRange;
+  readonly skipTopicCreation?: boolean | undefined;
 }
 
 interface Waiter {
@@ -339,7 +340,7 @@ export class ClusterMetadata {
 
   /** One refresh: asks each address once until one answers. Never rejects. */
   async #refresh(): Promise<void> {
-    const { clock, maxAgeMs, retryBackoff, random } = this.#options;
+    const { clock, maxAgeMs, retryBackoff, random, skipTopicCreation = false } = this.#options;
     this.#refreshing = true;
     this.#wanted = false;
     this.#timer?.cancel();
@@ -350,7 +351,9 @@ export class ClusterMetadata {
       if (all) this.#topics.forgetError(name);
       else this.#topics.forget(name);
     }
-    const request = all ? { allTopics: true } : { topics: this.#tracked.names.map((name) => ({ name })) };
+    const request = all
+      ? { allTopics: true }
+      : { topics: this.#tracked.names.map((name) => ({ name })), skipTopicCreation };
     const asked = [...this.#fresh];
     const waiting = [...this.#waiters];
     const answer = await this.#ask(request);

@@ -29,6 +29,8 @@ export interface ClientOptions extends MisplacedSettings {
   readonly channel?: ChannelOptions | undefined;
   /** Replaces gRPC, together with `channel` and the `security.protocol` settings. Used by simulations. */
   readonly transport?: Transport | undefined;
+  /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. @internal */
+  readonly skipTopicCreation?: boolean | undefined;
 }
 
 export interface Wiring {
@@ -55,9 +57,17 @@ export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock
 
 /** The options with which a client creates another one. Settings that only one kind of client has are left out. */
 export function sharedOptions(options: ClientOptions): ClientOptions {
-  const { brokers, clock, random, channel, transport } = options;
+  const { brokers, clock, random, channel, transport, skipTopicCreation } = options;
   const config = Object.entries(options.config ?? {}).filter(([name]) => name in clientConfigs.specs);
-  return { brokers, clock, random, channel, transport, config: Object.fromEntries(config) };
+  return {
+    brokers,
+    clock,
+    random,
+    channel,
+    transport,
+    skipTopicCreation,
+    config: Object.fromEntries(config),
+  };
 }
 
 export function wire(options: ClientOptions): Wiring {
@@ -87,6 +97,7 @@ export function wire(options: ClientOptions): Wiring {
     clock,
     random,
     requestTimeoutMs,
+    skipTopicCreation: options.skipTopicCreation,
     maxAgeMs: config.getInt('metadata.max.age.ms'),
     unknownTopicTimeoutMs: config.getInt('unknown.topic.timeout.ms'),
     retryBackoff: {
