@@ -1,14 +1,16 @@
 // The options that jobs and records of topics have in common.
 import { inspect } from 'node:util';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
-import type { RecordHeader } from '@tidemark/record';
+import { JOB_ID_HEADER, JOB_OWNER_HEADER, type RecordHeader } from '@tidemark/record';
 import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
+import { withoutRequestHeaders } from '../request/request-headers.ts';
 import { durationMs, type Duration } from './duration.ts';
 import type { TransactionBuffer, Write } from './transaction-buffer.ts';
 
 export interface SendOptions {
   /** Jobs and records with the same key are processed one after the other. */
   readonly key?: string | undefined;
+  /** A list, such as `job.record.headers`, is copied without the job ID and the headers of a request. */
   readonly headers?: HeadersInput | undefined;
   /** Deliver after this time, up to 366 days. In a transaction, it is counted from the commit. */
   readonly delay?: Duration | undefined;
@@ -32,10 +34,19 @@ export function encodedRecord(
     topic,
     key: key === undefined ? null : encodeUtf8(key),
     value,
-    headers: [...recordHeaders(headers), ...added],
+    headers: [...ownHeaders(headers), ...added],
     delayMs: delay === undefined ? undefined : durationMs('delay', delay),
     deliverAtMs: at?.getTime(),
   };
+}
+
+/** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */
+function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
+  const headers = recordHeaders(given);
+  if (!Array.isArray(given)) return headers;
+  return withoutRequestHeaders(headers).filter(
+    ({ key }) => key !== JOB_ID_HEADER && key !== JOB_OWNER_HEADER,
+  );
 }
 
 const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);

@@ -39,6 +39,13 @@ export function requestHeaders({
   ];
 }
 
+/** Removes what `requestHeaders` has added. Other records keep their time of expiry. */
+export function withoutRequestHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
+  if (replyAddress(headers) === undefined) return headers;
+  const names = [REPLY_TOPIC_HEADER, REPLY_PARTITION, CORRELATION_ID, REQUESTER_ID, EXPIRATION_HEADER];
+  return headers.filter(({ key }) => !names.includes(key));
+}
+
 /** Whether a record is a request or a reply of `Requester`, from its headers. Undefined for other records. */
 export function exchangeOf(
   headers: readonly RecordHeader[],

@@ -371,3 +371,27 @@ describe('a transaction of connect()', () => {
       { hasOutages: true },
     ));
 });
+
+describe('a new job', () => {
+  it(
+    'does not inherit the ID or the caller of a job whose headers it gets',
+    story(async (scene, tidemark) => {
+      const queue = tidemark.queue<string, string>('jobs');
+      const tenants: string[] = [];
+      queue.process(
+        async ({ data, record }) => {
+          if (data === 'child') tenants.push(new TextDecoder().decode(record.header('tenant')));
+          else {
+            await queue.add('child', { headers: record.headers });
+            await scene.pause(500);
+          }
+          return data;
+        },
+        { concurrency: 3 },
+      );
+      await queue.add('parent', { id: 'x', headers: { tenant: 'a' } });
+      const result = await queue.request('parent', { headers: { tenant: 'b' } });
+      expect([result, ...tenants.toSorted()]).to.deep.equal(['parent', 'a', 'b']);
+    }),
+  );
+});
