@@ -2,6 +2,7 @@
 // has the name of the error.
 import { decodeUtf8 } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { jsonSerializer } from '../serializers.ts';
 import { failureText, thrownText } from '../thrown-text.ts';
 import { DataFormat } from './data-format.ts';
 
@@ -29,7 +30,8 @@ export const replyTopicOf = (queue: string): string => `${queue}-replies`;
 
 /** Throws INVALID_RECORD if the result cannot be serialized. */
 export function resultReply(queue: string, result: unknown): Reply {
-  return { value: new DataFormat(replyTopicOf(queue)).encode(result) };
+  // The work is done, so a Map inside the result must not turn it into an error.
+  return { value: new DataFormat(replyTopicOf(queue), { serializer: jsonSerializer }).encode(result) };
 }
 
 export function errorReply(queue: string, error: unknown): Reply {
