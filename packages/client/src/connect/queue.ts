@@ -124,9 +124,11 @@ const addOptionsAfterText: PropertyCheck = (given) => {
   return problem && `${problem} (${NO_NAMES})`;
 };
 
-/** BullMQ's six fields have no `?`. For every day of the week, they mean the same as in Quartz. */
-const withEveryWeekday = (expression: string): string =>
-  expression.replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?');
+/** BullMQ's six fields have no `?`. With every weekday or named ones, they mean the same as in Quartz. The numbers of weekdays differ. */
+const withQuartzDays = (expression: string): string =>
+  expression
+    .replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?')
+    .replace(/^(\s*(?:\S+\s+){3})\*(\s+\S+\s+[a-z]{3}(?:[,-][a-z]{3})*\s*)$/i, '$1?$2');
 
 const addResult = (receipt?: Receipt): AddResult =>
   receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
@@ -222,7 +224,7 @@ export class Queue<T = unknown, R = unknown> {
         topic,
         partition: 0,
         name,
-        cron: withEveryWeekday(expression),
+        cron: withQuartzDays(expression),
         timeZone,
         value,
         headers,

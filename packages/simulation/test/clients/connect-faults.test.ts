@@ -374,6 +374,16 @@ describe('a transaction of connect()', () => {
 
 describe('a new job', () => {
   it(
+    'can recur on named weekdays with the six fields of BullMQ',
+    story(async (_scene, tidemark) => {
+      const queue = tidemark.queue('jobs');
+      const next = await queue.cron('report', '0 0 5 * * TUE-wed,FRI', 1);
+      expect(next).to.deep.equal(await queue.cron('report', '0 5 * * 2-3,5', 1));
+      expect(await failureOf(queue.cron('report', '0 0 5 * * 1-5', 1))).to.include('prefer names');
+    }),
+  );
+
+  it(
     'is rejected if JSON would lose its data',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue('jobs');
