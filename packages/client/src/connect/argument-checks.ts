@@ -16,11 +16,15 @@ export function requireWhole(option: string, value: number | undefined, min: num
 
 /** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
 export function requireHandler(handler: unknown, usage: string): void {
-  if (typeof handler === 'function') return;
-  throw new TidemarkError(
-    'INVALID_REQUEST',
-    `the handler is ${inspect(handler)}, not a function; call ${usage}`,
-  );
+  if (typeof handler !== 'function') {
+    const text = `the handler is ${inspect(handler)}, not a function; call ${usage}`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  // A handler in the style of Bull returns before its work is done.
+  if (handler.length > 1) {
+    const text = `the handler has ${handler.length} parameters, but gets one argument and no done callback; remove the others, and return a promise for the work`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
 }
 
 /** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */

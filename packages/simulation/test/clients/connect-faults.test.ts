@@ -306,6 +306,19 @@ describe('the setup of a queue', () => {
 
 describe('a worker of a queue', () => {
   it(
+    'rejects a handler with the done callback of Bull',
+    story(async (_scene, tidemark) => {
+      const handler = (_job: unknown, done?: () => void): void => done?.();
+      expect(() => tidemark.queue('jobs').process(handler)).to.throw('no done callback');
+      expect(() => tidemark.topic('orders').process('billing', handler)).to.throw('no done callback');
+      await tidemark
+        .queue('jobs')
+        .process((_job, factor = 2) => String(factor))
+        .close();
+    }),
+  );
+
+  it(
     'retries a resent request, and keeps it if it fails again',
     story(async (scene, tidemark) => {
       const queue = tidemark.queue('jobs', { attempts: 2, backoff: 0 });
