@@ -1,6 +1,7 @@
 // The settings of the share group behind a queue. Options of the application replace what the group has. Defaults apply only where it has nothing,
 // so they undo neither the options of another process nor the changes of an operator.
 import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/core';
+import { chooseDeadLetterTopic } from './dead-letter-topic.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
 import { rateLimitSettings, type RateLimit } from './queue-controls.ts';
@@ -51,8 +52,9 @@ async function configure(
   let recreated: string | undefined;
   await provisioner.configure(resource, async (own) => {
     const current = own.get(DEAD_LETTER_TOPIC_CONFIG);
+    const chosen = await chooseDeadLetterTopic(provisioner, group, current, deadLetterTopic);
     // The owner must be allowed to read the queue, so the default is left to workers.
-    const topic = deadLetterTopic ?? current ?? (role === 'worker' ? defaultDeadLetterTopic(group) : null);
+    const topic = chosen ?? (role === 'worker' ? defaultDeadLetterTopic(group) : null);
     // An operator can switch dead letters off with an empty name.
     if (topic && (role === 'worker' || topic !== current)) {
       const isCreated = await provisioner.ensureDeadLetterTopic(topic);

@@ -285,6 +285,24 @@ describe('retention of a queue', () => {
 });
 
 describe('the dead letters of a queue', () => {
+  it('stay in their topic after a change of deadLetterTopic, until the dead jobs are closed', () =>
+    ClientScene.run(async (scene) => {
+      const first = queueIn(scene, 'first', { attempts: 1 });
+      first.process(() => Promise.reject(new Error('no luck')));
+      await first.add(1);
+      await scene.until(async () => (await first.list('dead'))[0]?.record.topic === 'jobs-dead');
+      const options = { attempts: 3, deadLetterTopic: 'failed' };
+      const second = queueIn(scene, 'second', options);
+      const warnings = await warningsOf(async () => expect(await second.counts()).to.include({ dead: 1 }));
+      expect(warnings).to.contain('keeps its dead-letter topic jobs-dead');
+      expect(await settingsOf(scene, 'group', 'jobs')).to.include({ 'share.delivery.count.limit': '3' });
+      expect(await second.discardAll()).to.equal(1);
+      await queueIn(scene, 'third', options).counts();
+      expect(await settingsOf(scene, 'group', 'jobs')).to.include({
+        'errors.deadletterqueue.topic.name': 'failed',
+      });
+    }));
+
   it('are not taken over by a producer that may not read the jobs', () =>
     ClientScene.run(async (scene) => {
       await queueIn(scene, 'first').add(1);
