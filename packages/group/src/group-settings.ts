@@ -11,6 +11,8 @@ export interface GroupSettings {
   readonly initialRebalanceDelayMs: number;
   /** `group.max.size` */
   readonly maxSize: number;
+  /** `group.share.max.groups.per.partition` */
+  readonly maxShareGroups: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in milliseconds. */
@@ -59,6 +61,7 @@ export const defaultGroupSettings: GroupSettings = {
   maxSessionTimeoutMs: 1_800_000,
   initialRebalanceDelayMs: 3_000,
   maxSize: 2 ** 31 - 1,
+  maxShareGroups: 1_000,
   offsetMetadataMaxBytes: 4_096,
   offsetsRetentionMs: 10_080 * 60_000,
   commitTimeoutMs: 5_000,

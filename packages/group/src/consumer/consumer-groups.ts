@@ -44,6 +44,8 @@ export class ConsumerGroups {
   readonly #outdated = new Set<GroupId>();
   readonly #created = new CreatedTopics();
   readonly #classicOnly = new Set<GroupId>();
+  /** Includes former share groups, until the limit is reached. */
+  readonly #shareGroups = new Set<GroupId>();
   #topics: TopicDirectory = NO_TOPICS;
 
   /** `onCreated` is called for each topic that was created after the group had subscribed to it. */
@@ -126,7 +128,8 @@ export class ConsumerGroups {
   heartbeat(request: ConsumerHeartbeatRequest, context: GroupContext): void {
     const { groupId, isShare = false } = request;
     const known = this.find(groupId);
-    const refused = refusal(known, request);
+    const refused =
+      refusal(known, request) ?? (isShare && known === undefined ? this.#checkShareLimit() : undefined);
     if (refused !== undefined) {
       context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
       return;
@@ -177,8 +180,26 @@ export class ConsumerGroups {
 
   /** Creates a share group without members. */
   createShares(request: ChangeSharesRequest, context: GroupContext): void {
+    const refused = this.#checkShareLimit();
+    if (refused !== undefined) {
+      context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
+      return;
+    }
     const live = this.#load(request.groupId, true);
     changeShares(live, request, this.#context(live, context));
+    if (context.records.length === 0) this.#forget(request.groupId);
+    else this.#shareGroups.add(request.groupId);
+  }
+
+  #checkShareLimit(): Failure | undefined {
+    const { maxShareGroups } = this.#settings;
+    const groups = this.#shareGroups;
+    if (groups.size < maxShareGroups) return undefined;
+    for (const groupId of groups)
+      if (!this.has(groupId) || !this.find(groupId)!.state.isShare) groups.delete(groupId);
+    if (groups.size < maxShareGroups) return undefined;
+    const message = `The group's partition of __consumer_offsets already has ${groups.size} share groups, and group.share.max.groups.per.partition is ${maxShareGroups}. Delete unused groups or raise the limit.`;
+    return failure('GROUP_MAX_SIZE_REACHED', message);
   }
 
   endWait({ groupId, memberId, requestId }: EndWaitRequest, context: GroupContext): void {
@@ -363,6 +384,7 @@ export class ConsumerGroups {
   }
 
   #schedule({ state, earliestDeadlineMs }: LiveGroup): void {
+    if (state.isShare) this.#shareGroups.add(state.groupId);
     if (state.isClassicOnly) this.#classicOnly.add(state.groupId);
     if (state.shared.initializing.length > 0) this.#initializing.add(state.groupId);
     this.#deadlines.set(state.groupId, earliestDeadlineMs);

@@ -17,6 +17,28 @@ function started(topics = orders): ShareStory {
 }
 
 describe('a share group', () => {
+  it('is not created above the limit, also after a failover, until another one is deleted', () => {
+    const story = new ShareStory(orders, { maxShareGroups: 1 });
+    const reset = () =>
+      story.answer(
+        story.ask({
+          type: 'changeShares',
+          groupId: 'other',
+          change: 'reset',
+          partitions: [{ topic: 'orders', topicId: topicIdOf('orders'), partitions: [0] }],
+        }),
+      );
+    expect(reset()).to.include({ ok: true });
+    expect(story.told(story.share('a', 0))).to.equal('GROUP_MAX_SIZE_REACHED');
+    story.failOver();
+    expect(story.told(story.share('a', 0))).to.equal('GROUP_MAX_SIZE_REACHED');
+    story.ask({ type: 'deleteGroup', groupId: 'other' });
+    story.share('a', 0);
+    story.share('b', 0);
+    expect(story.assigned).to.have.keys('a', 'b');
+    expect(reset()).to.include({ error: 'GROUP_MAX_SIZE_REACHED' });
+  });
+
   it('answers the first member as soon as its partitions have a share state', () => {
     const story = new ShareStory(orders);
     const joining = story.share('a', 0);
