@@ -140,7 +140,7 @@ export class SharedClients {
 
   #createProducer(): Producer {
     const config = { ...this.options.config, 'linger.ms': 0, 'max.request.size': MAX_RECORD_BYTES };
-    return new Producer({ ...this.options, config });
+    return new Producer({ ...this.options, config, failsMissingPartitions: true });
   }
 
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {

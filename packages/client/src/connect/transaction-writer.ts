@@ -119,6 +119,6 @@ export class TransactionWriter {
       'transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
       'max.request.size': MAX_RECORD_BYTES,
     };
-    return new Producer({ ...this.#options, config });
+    return new Producer({ ...this.#options, config, failsMissingPartitions: true });
   }
 }

@@ -36,6 +36,7 @@ import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.
 import type { OutcomeCallback, PreparedTransaction } from '../transaction/prepared-transaction.ts';
 import type { CommitTransactionOptions, Transaction } from '../transaction/transaction.ts';
 import { Transactions } from '../transaction/transactions.ts';
+import { MissingPartitions } from './missing-partitions.ts';
 import { UndeliveredBatches } from './undelivered-batches.ts';
 import { bytesSerializer } from '../serializers.ts';
 import { withTraceContext } from '../trace-context.ts';
@@ -55,6 +56,8 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
    * Default: false.
    */
   readonly traceHeaders?: boolean | undefined;
+  /** See `MissingPartitions`. @internal */
+  readonly failsMissingPartitions?: boolean | undefined;
   /**
    * Decides about prepared transactions whose producer has failed: an earlier one with the same `transactional.id` or, with
    * `transactional.id.prefix`, any producer of the application. See `prepareTransaction`.
@@ -163,8 +166,6 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#undelivered = new UndeliveredBatches({
       ...{ clock, deliveryTimeoutMs: settings.deliveryTimeoutMs, identity: this.#identity },
       ...{ accumulator: this.#accumulator, sender: this.#sender },
-      metadata,
-      unknownTopicTimeoutMs: settings.unknownTopicTimeoutMs,
       onFailed: (batch, error) => this.#settled(batch, undefined, error),
       onReleased: (batch) => this.#released(batch),
     });
@@ -172,8 +173,11 @@ export class Producer<K = Bytes, V = Bytes> {
     metadata.onChange(() => {
       this.#accumulator.metadataChanged();
       this.#sender.leadersChanged();
-      this.#undelivered.metadataChanged();
     });
+    if (options.failsMissingPartitions === true) {
+      const missing = new MissingPartitions(this.#wiring, this.#undelivered, settings.unknownTopicTimeoutMs);
+      metadata.onChange(() => missing.metadataChanged(this.#accumulator.queues()));
+    }
     this.#transactions?.start();
   }
 

@@ -1,8 +1,7 @@
-// Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID or partition, or because their transaction is
-// aborted. Batches in flight keep their memory and position until they are answered, because they may still be on the wire.
+// Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID, or because their transaction is aborted. Batches
+// in flight keep their memory and position until they are answered, because they may still be on the wire.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
-import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
@@ -12,8 +11,6 @@ import type { RecordAccumulator } from './record-accumulator.ts';
 export interface UndeliveredBatchesOptions {
   readonly clock: Clock;
   readonly deliveryTimeoutMs: number;
-  readonly unknownTopicTimeoutMs: number;
-  readonly metadata: Pick<ClusterMetadata, 'topic' | 'waitForPartition'>;
   readonly accumulator: RecordAccumulator;
   readonly sender: ProducerSender;
   readonly identity: ProducerIdSource | undefined;
@@ -25,7 +22,6 @@ export interface UndeliveredBatchesOptions {
 export class UndeliveredBatches {
   readonly #options: UndeliveredBatchesOptions;
   readonly #timer: DeadlineTimer;
-  readonly #awaitingPartition = new Set<PartitionQueue>();
 
   constructor(options: UndeliveredBatchesOptions) {
     this.#options = options;
@@ -57,32 +53,17 @@ export class UndeliveredBatches {
     }
   }
 
-  /** A recreated topic can lack the partitions of queued batches. They fail after a wait, because the metadata may be from a broker that lags. */
-  metadataChanged(): void {
-    const { accumulator, metadata, unknownTopicTimeoutMs, deliveryTimeoutMs } = this.#options;
-    for (const queue of accumulator.queues()) {
-      if (queue.isIdle || !this.#lacksPartition(queue) || this.#awaitingPartition.has(queue)) continue;
-      this.#awaitingPartition.add(queue);
-      void metadata
-        .waitForPartition(queue, Math.min(unknownTopicTimeoutMs, deliveryTimeoutMs))
-        .catch((error: unknown) => {
-          if (this.#lacksPartition(queue))
-            this.#giveUp(
-              queue,
-              () => true,
-              () => TidemarkError.wrap(error),
-            );
-        })
-        .finally(() => this.#awaitingPartition.delete(queue));
-    }
+  /** Fails the batches of one partition that were created until `untilMs` and are not in flight. */
+  failPartition(queue: PartitionQueue, untilMs: number, error: TidemarkError): void {
+    this.#giveUp(
+      queue,
+      ({ createdAtMs }) => createdAtMs <= untilMs,
+      () => error,
+    );
   }
 
   close(): void {
     this.#timer.cancel();
-  }
-
-  #lacksPartition({ topic, partition }: PartitionQueue): boolean {
-    return partition >= (this.#options.metadata.topic(topic)?.partitions.length ?? Infinity);
   }
 
   /**

@@ -67,6 +67,14 @@ export class ClientScene {
     for (const address of this.network.addresses) this.network.cut(name, address);
   }
 
+  /** Cuts a broker off from the other brokers, but not from clients. */
+  isolateBroker({ id }: SimHost): void {
+    for (const other of this.hosts.filter((host) => host.id !== id)) {
+      this.#world.network.block(id, other.id);
+      this.#world.network.block(other.id, id);
+    }
+  }
+
   /** Kills all brokers at once, and starts them again. */
   async restartBrokers(): Promise<void> {
     for (const host of this.#world.hosts) host.end('kill');

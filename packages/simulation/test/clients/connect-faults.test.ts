@@ -1,5 +1,5 @@
 // The workers of `connect()` with handlers that hang or crash, missing brokers, deleted topics and wrong clocks.
-import { connect, type ErrorListener, type Tidemark } from '@tidemark/client';
+import { connect, Producer, type ErrorListener, type Tidemark } from '@tidemark/client';
 import type { Clock, Timer } from '@tidemark/core';
 import { expect } from 'chai';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
@@ -429,6 +429,51 @@ describe('a new job', () => {
       await queue.add('parent', { id: 'x', headers: { tenant: 'a' } });
       const result = await queue.request('parent', { headers: { tenant: 'b' } });
       expect([result, ...tenants.toSorted()]).to.deep.equal(['parent', 'a', 'b']);
+    }),
+  );
+});
+
+describe('a record for a partition that the metadata lacks', () => {
+  it(
+    'is delivered if the metadata is from a broker that lags',
+    story(async (scene, tidemark) => {
+      const { admin, network, hosts } = scene;
+      const [lagging, ...others] = network.addresses;
+      await admin.createTopic({ name: 'jobs', partitions: 1 });
+      await scene.pause(500);
+      scene.isolateBroker(hosts[0]!);
+      for (const name of ['main', 'application']) network.cut(name, lagging!);
+      await scene.pause(10_000);
+      await admin.describeTopic('jobs');
+      await admin.deleteTopic('jobs');
+      await admin.createTopic({ name: 'jobs', partitions: 8, replicationFactor: 2 });
+      const producer = new Producer(scene.process('application').options);
+      const queue = tidemark.queue('jobs');
+      const send = (): Promise<string[]> =>
+        Promise.all([producer.send({ topic: 'jobs', key: 'a' }), queue.add(1, { key: 'a' })].map(failureOf));
+      await send();
+      network.heal();
+      for (const address of others) network.cut('application', address);
+      const sent = send();
+      await scene.pause(20_000);
+      network.heal();
+      expect(await sent).to.deep.equal(['no error', 'no error']);
+    }),
+  );
+
+  it(
+    'waits in a plain Producer until the partition is added',
+    story(async (scene) => {
+      const producer = new Producer(scene.main.options);
+      await scene.admin.createTopic({ name: 'orders', partitions: 2 });
+      await producer.send({ topic: 'orders', partition: 1 });
+      await scene.admin.deleteTopic('orders');
+      await scene.admin.createTopic({ name: 'orders', partitions: 1 });
+      const sent = failureOf(producer.send({ topic: 'orders', partition: 1 }));
+      await scene.pause(5_000);
+      await scene.admin.deleteTopic('orders');
+      await scene.admin.createTopic({ name: 'orders', partitions: 2 });
+      expect(await sent).to.equal('no error');
     }),
   );
 });
