@@ -69,13 +69,18 @@ export class Provisioner {
   }
 
   /** Reads the topic's settings, because that read is linearizable. The metadata of a broker may lack a new topic. */
-  hasTopic(name: string): Promise<boolean> {
-    return this.#retried(async () => {
-      const [described] = await this.admin.describeConfigs([{ type: 'topic', name }]);
-      const { error } = described!;
-      if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-      return error === undefined;
-    });
+  async hasTopic(name: string): Promise<boolean> {
+    return (await this.topicSettings(name)) !== undefined;
+  }
+
+  /** The settings that were set for the topic, or only `keys`. Undefined if it does not exist. */
+  topicSettings(name: string, keys?: readonly string[]): Promise<ReadonlyMap<string, string> | undefined> {
+    return this.#retried(() =>
+      this.#describe({ type: 'topic', name }, keys).catch((error: unknown) => {
+        if (error instanceof TidemarkError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
+        throw error;
+      }),
+    );
   }
 
   /** Creates a topic of `ensureTopic` again if it was deleted. Never rejects: the calls that need it report their own errors. */
@@ -133,8 +138,11 @@ export class Provisioner {
     return this.admin.close();
   }
 
-  async #describe(resource: ConfigResourceRef): Promise<ReadonlyMap<string, string>> {
-    const [described] = await this.admin.describeConfigs([resource]);
+  async #describe(
+    resource: ConfigResourceRef,
+    keys?: readonly string[],
+  ): Promise<ReadonlyMap<string, string>> {
+    const [described] = await this.admin.describeConfigs([resource], keys);
     if (described!.error !== undefined) throw described!.error;
     const entries = described!.entries.filter(({ source }) => source === `dynamic-${resource.type}`);
     return new Map(entries.map((entry) => [entry.name, entry.value]));

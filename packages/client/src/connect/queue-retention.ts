@@ -1,59 +1,129 @@
-// Creates the topic of a queue so that it keeps unfinished jobs. If that cannot be set, the queue still works, and the process gets a warning.
+// Makes the topics of queues keep unfinished jobs. If that cannot be set, the queue still works, and the process gets a warning. A topic loses the
+// setting when it is recreated or its group is deleted. No response shows the latter, so a check follows each use of the queue.
 import process from 'node:process';
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf, TidemarkError } from '@tidemark/core';
+import {
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  TidemarkError,
+  type Clock,
+  type Timer,
+} from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
-import { isDenied, type Provisioner } from './provisioner.ts';
-import type { SharedClients } from './shared-clients.ts';
+import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
+
+/** Uses of a queue within this time share one check, in ms. */
+const CHECK_DELAY_MS = 1_000;
+
+interface Watched {
+  topicId?: string;
+  /** The queue was used after the last check had begun. */
+  isDue: boolean;
+  /** The user or the cluster cannot set it. Checks would repeat the warning, so they stop until the topic is recreated. */
+  isRefused: boolean;
+  /** Set until its check has ended. */
+  timer?: Timer | undefined;
+}
 
 /** The cluster does not have the setting yet. */
 const isUnsupported = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error === 'INVALID_CONFIG';
 
-export async function ensureQueueTopic(provisioner: Provisioner, topic: NewTopicSpec): Promise<void> {
-  // The default of the cluster may be compaction, which rejects jobs without a key.
-  const configs = { ...topic.configs, 'cleanup.policy': 'delete' };
-  try {
-    const kept = { ...topic, configs: { ...configs, [RETENTION_GROUPS_CONFIG]: topic.name } };
-    if (await provisioner.createTopic(kept)) return;
-  } catch (error) {
-    if (!isUnsupported(error)) throw error;
-    await provisioner.ensureTopic({ ...topic, configs });
+export class QueueRetention {
+  readonly #provisioner: Provisioner;
+  readonly #clock: Clock;
+  readonly #onError: (error: unknown) => void;
+  readonly #queues = new Map<string, Watched>();
+  #isClosed = false;
+
+  constructor(provisioner: Provisioner, clock: Clock, onError: (error: unknown) => void) {
+    this.#provisioner = provisioner;
+    this.#clock = clock;
+    this.#onError = onError;
   }
-  await keepUnfinishedJobs(provisioner, topic.name);
+
+  async ensureTopic(topic: NewTopicSpec): Promise<void> {
+    // The default of the cluster may be compaction, which rejects jobs without a key.
+    const configs = { ...topic.configs, 'cleanup.policy': 'delete' };
+    try {
+      const kept = { ...topic, configs: { ...configs, [RETENTION_GROUPS_CONFIG]: topic.name } };
+      if (await this.#provisioner.createTopic(kept)) return;
+    } catch (error) {
+      if (!isUnsupported(error)) throw error;
+      await this.#provisioner.ensureTopic({ ...topic, configs });
+    }
+    await this.#keepUnfinishedJobs(topic.name);
+  }
+
+  /** Schedules a check in the background, so that jobs do not wait for the controller quorum. */
+  used(name: string): void {
+    const queue = this.#watched(name);
+    if (queue.isRefused || this.#isClosed) return;
+    queue.isDue = true;
+    queue.timer ??= this.#clock.setTimer(CHECK_DELAY_MS, () => {
+      queue.isDue = false;
+      void this.#check(name).then(() => {
+        queue.timer = undefined;
+        if (queue.isDue) this.used(name);
+      });
+    });
+  }
+
+  /** Like `used`, but checks at once if the job was stored in a recreated topic. Never rejects. */
+  stored(name: string, topicId: string): Promise<void> | undefined {
+    const queue = this.#watched(name);
+    if (topicId === (queue.topicId ??= topicId)) {
+      this.used(name);
+      return undefined;
+    }
+    queue.topicId = topicId;
+    queue.isRefused = false;
+    return this.#check(name);
+  }
+
+  /** Runs the scheduled checks now. Never rejects. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const scheduled = [...this.#queues].filter(([, { timer }]) => timer !== undefined);
+    for (const [, { timer }] of scheduled) timer?.cancel();
+    await Promise.all(scheduled.map(([name]) => this.#check(name)));
+  }
+
+  #watched(name: string): Watched {
+    let queue = this.#queues.get(name);
+    if (queue === undefined) this.#queues.set(name, (queue = { isDue: false, isRefused: false }));
+    return queue;
+  }
+
+  async #check(name: string): Promise<void> {
+    try {
+      await this.#keepUnfinishedJobs(name);
+    } catch (error) {
+      if (!this.#isClosed) this.#onError(error);
+      if (error instanceof TidemarkError && error.retriable) this.used(name);
+    }
+  }
+
+  async #keepUnfinishedJobs(name: string): Promise<void> {
+    const provisioner = this.#provisioner;
+    try {
+      const own = await provisioner.topicSettings(name, [RETENTION_GROUPS_CONFIG]);
+      if (own !== undefined && RETENTION_GROUPS_CONFIG in changesFor(name, own))
+        await provisioner.configure({ type: 'topic', name }, (current) => changesFor(name, current));
+    } catch (error) {
+      if (isUnsupported(error)) warn(name, error);
+      else if (isDenied(error)) void warnUnlessKept(provisioner, name, error);
+      else throw error;
+      this.#watched(name).isRefused = true;
+    }
+  }
 }
 
-/** Returns a function for the topic ID of each added job. If the topic was deleted and created again, it has lost the setting. */
-export function watchRecreation(
-  { provisioner, onError }: Pick<SharedClients, 'onError' | 'provisioner'>,
-  name: string,
-): (topicId: string) => Promise<void> | undefined {
-  let knownId: string | undefined;
-  return (topicId) => {
-    if (topicId === (knownId ??= topicId)) return undefined;
-    knownId = topicId;
-    return keepUnfinishedJobs(provisioner, name).catch((error: unknown) => {
-      // The next job tries again.
-      knownId = '';
-      onError(error);
-    });
-  };
-}
-
-/** Adds the group of the queue to the setting of an existing topic. */
-async function keepUnfinishedJobs(provisioner: Provisioner, name: string): Promise<void> {
-  try {
-    await provisioner.configure({ type: 'topic', name }, (own) => {
-      const value = own.get(RETENTION_GROUPS_CONFIG);
-      const groups = retentionGroupsOf(value);
-      // An operator can switch it off with an empty list.
-      if (value === '' || groups.includes(name)) return {};
-      return { [RETENTION_GROUPS_CONFIG]: [...groups, name].join() };
-    });
-  } catch (error) {
-    if (isUnsupported(error)) warn(name, error);
-    else if (isDenied(error)) void warnUnlessKept(provisioner, name, error);
-    else throw error;
-  }
+function changesFor(name: string, own: ReadonlyMap<string, string>): Settings {
+  const value = own.get(RETENTION_GROUPS_CONFIG);
+  const groups = retentionGroupsOf(value);
+  // An operator can switch it off with an empty list.
+  if (value === '' || groups.includes(name)) return {};
+  return { [RETENTION_GROUPS_CONFIG]: [...groups, name].join() };
 }
 
 /** This request needs no permission beyond that to add or process jobs. */

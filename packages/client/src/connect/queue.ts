@@ -22,7 +22,6 @@ import { replyTopicOf, resultOf } from './job-results.ts';
 import { once } from './provisioner.ts';
 import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
 import { configureQueueGroup, isUnusedQueue, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
-import { ensureQueueTopic, watchRecreation } from './queue-retention.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { encodedRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy } from './retries.ts';
@@ -160,10 +159,10 @@ export class Queue<T = unknown, R = unknown> {
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
     this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow };
-    this.#onStored = watchRecreation(clients, name);
+    this.#onStored = (topicId) => clients.retention.stored(name, topicId);
     const createTopic = once(() => {
       this.#isInUse = true;
-      return ensureQueueTopic(clients.provisioner, { name, partitions });
+      return clients.retention.ensureTopic({ name, partitions });
     });
     this.#setUpToProcess = once(async () => {
       await createTopic();
@@ -229,7 +228,7 @@ export class Queue<T = unknown, R = unknown> {
         value,
         headers,
       };
-      return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
+      return new Date(await this.#retaining(this.#clients.provisioner.admin.schedules.putRecurring(record)));
     });
   }
 
@@ -263,6 +262,7 @@ export class Queue<T = unknown, R = unknown> {
     }
     await setUp;
     const leftMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
+    this.#clients.retention.used(this.name);
     const reply = requester.request(record, { timeoutMs: leftMs });
     reply.catch(() => this.#clients.provisioner.restoreTopic(this.name));
     return resultOf(await reply) as R;
@@ -284,8 +284,8 @@ export class Queue<T = unknown, R = unknown> {
       handler,
       concurrency,
       maxProcessingMs,
-      setUp: this.#setUpToProcess,
-      restore: this.#restore,
+      setUp: () => this.#retaining(this.#setUpToProcess()),
+      restore: () => this.#retaining(this.#restore()),
     };
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
   }
@@ -332,12 +332,12 @@ export class Queue<T = unknown, R = unknown> {
 
   /** Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. */
   resend(job: JobReference): Promise<boolean> {
-    return this.#ifUsed(({ jobs }) => jobs.close(this.name, 'resend', job), false);
+    return this.#ifUsed(({ jobs }) => this.#retaining(jobs.close(this.name, 'resend', job)), false);
   }
 
   /** Resends the jobs that are dead now, and resolves with their number. */
   resendAll(): Promise<number> {
-    return this.#ifUsed(({ jobs }) => jobs.closeAll(this.name, 'resend'), 0);
+    return this.#ifUsed(({ jobs }) => this.#retaining(jobs.closeAll(this.name, 'resend')), 0);
   }
 
   /** Removes a job from the dead ones. Resolves with false if it was already resent or discarded. */
@@ -360,6 +360,11 @@ export class Queue<T = unknown, R = unknown> {
       provisioner.writes.began(this.name);
       return work(provisioner.admin).finally(() => provisioner.writes.ended(this.name));
     });
+  }
+
+  /** For calls after which the queue can have unfinished jobs, even if they fail. */
+  #retaining<Result>(call: Promise<Result>): Promise<Result> {
+    return call.finally(() => this.#clients.retention.used(this.name));
   }
 
   #record(data: T, options: AddOptions): Write['record'] {

@@ -2,7 +2,7 @@
 // still write.
 import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { pause, settledUntil } from '../pause.ts';
+import { pause, settledUntil, settledWithin } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
@@ -11,6 +11,7 @@ import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { CLEAN_UP_MS, Closing } from './closing.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
+import { QueueRetention } from './queue-retention.ts';
 import { TransactionBuffer, type Write } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
@@ -44,6 +45,7 @@ export class SharedClients {
   readonly clock: Clock;
   readonly onError: ErrorListener;
   readonly provisioner: Provisioner;
+  readonly retention: QueueRetention;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
   readonly #workers = new Set<Closing>();
@@ -53,12 +55,14 @@ export class SharedClients {
   #producer: Producer | undefined;
   /** The workers have ended. */
   #isClosed = false;
+  #areClientsClosed = false;
 
   constructor(options: ClientOptions, onError: ErrorListener) {
     this.options = options;
     this.clock = clockOf(options);
     this.onError = onError;
     this.provisioner = new Provisioner(options);
+    this.retention = new QueueRetention(this.provisioner, this.clock, onError);
     this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes);
     this.#closing = new Closing(this.clock, (timeout) => this.#close(timeout));
   }
@@ -78,6 +82,8 @@ export class SharedClients {
       }
       const { record, setUp, onStored } = create();
       await setUp();
+      // The provisioner closes last, so the setup can end after the producer was closed.
+      if (this.#areClientsClosed) throw closedError();
       const { writes } = this.provisioner;
       writes.began(record.topic);
       try {
@@ -163,8 +169,9 @@ export class SharedClients {
     await Promise.all([...this.#workers].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
     await settledUntil(this.#calls, timeout);
+    this.#areClientsClosed = true;
     await Promise.all([
-      this.provisioner.close(),
+      settledWithin(this.clock, [this.retention.close()], CLEAN_UP_MS).then(() => this.provisioner.close()),
       this.#producer?.close({ timeoutMs: CLEAN_UP_MS }),
       this.#transactions.close(CLEAN_UP_MS),
       ...[...this.#requesters.values()].map((requester) => requester.close()),

@@ -271,6 +271,42 @@ describe('retention of a queue', () => {
       { hasUpkeep: true },
     ));
 
+  const uses: Record<string, (queue: Queue<number>, tidemark: Tidemark) => unknown> = {
+    add: (queue) => queue.add(2),
+    'add just before close': (queue, tidemark) => queue.add(2).then(() => tidemark.close()),
+    'a transaction': (queue, tidemark) =>
+      tidemark.transaction((transaction) => queue.add(2, { transaction })),
+    cron: (queue) => queue.cron('nightly', '0 3 * * *', 2),
+    process: (queue) => queue.process(() => undefined),
+    request: (queue) => failureOf(queue.request(2, { timeout: 500 })),
+  };
+  for (const [name, use] of Object.entries(uses)) {
+    it(`is set up again by ${name} after the group was deleted`, () =>
+      ClientScene.run(async (scene) => {
+        const tidemark = connected(scene.process('application'));
+        const queue = tidemark.queue<number>('jobs');
+        const worker = queue.process(() => undefined);
+        await queue.add(1);
+        await scene.pause(1_500);
+        await worker.close();
+        expect((await scene.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
+        await use(queue, tidemark);
+        await scene.pause(1_200);
+        expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
+      }));
+  }
+
+  it('is set up again by cron for a topic that another client has recreated', () =>
+    ClientScene.run(async (scene) => {
+      const queue = queueIn(scene, 'application');
+      await queue.cron('nightly', '0 3 * * *', 1);
+      await scene.admin.deleteTopic('jobs');
+      await scene.admin.createTopic({ name: 'jobs' });
+      await queue.cron('nightly', '0 3 * * *', 1);
+      await scene.pause(1_200);
+      expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
+    }));
+
   it('cannot be held back by a user who may not alter the topic, who gets a warning', () =>
     ClientScene.run(async (scene) => {
       await scene.admin.createTopic({ name: 'jobs' });
