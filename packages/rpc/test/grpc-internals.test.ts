@@ -8,6 +8,7 @@ import {
   credentials,
   Server,
   ServerCredentials,
+  ServerInterceptingCall,
   status,
   type ChannelCredentials,
   type ClientDuplexStream,
@@ -17,6 +18,7 @@ import {
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
 import {
+  baseCallBehind,
   baseCallOf,
   disableReadAhead,
   peerName,
@@ -122,6 +124,24 @@ describe('grpc-js internals', () => {
       client.close();
       server.forceShutdown();
     }
+  });
+
+  it('server-call.ts: the call of a handler leads to the call of the first interceptor', async () => {
+    const calls: BaseCall[] = [];
+    const interceptor: ServerInterceptor = (_method, intercepted) => {
+      calls.push(baseCallOf(intercepted));
+      return new ServerInterceptingCall(intercepted);
+    };
+    const stream = await exchange(
+      (call) => {
+        calls.push(baseCallBehind(call));
+        call.end();
+      },
+      [interceptor],
+    );
+    await once(stream.resume(), 'end');
+    expect(calls).to.have.length(2);
+    expect(calls[1]).to.equal(calls[0]);
   });
 
   it('server-call.ts: read-ahead can be disabled, and the peer has an address and a port', async () => {

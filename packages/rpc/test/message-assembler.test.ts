@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
+import { BufferPool, releaseBytes } from '@tidemark/core';
 import { MessageAssembler } from '../src/server/message-assembler.ts';
 
 const MAX = 4 * 1024 * 1024;
+const unpooled = new BufferPool({ maxIdleBytes: 0 });
 
 function framed(length: number, fill: number): Buffer {
   const message = Buffer.alloc(5 + length, fill);
@@ -23,7 +25,7 @@ describe('MessageAssembler', () => {
     fc.assert(
       fc.property(lengths, cuts, (sizes, pieces) => {
         let held = 0;
-        const assembler = new MessageAssembler(MAX, (bytes) => {
+        const assembler = new MessageAssembler(unpooled, MAX, (bytes) => {
           held += bytes;
         });
         const sent = sizes.map((size, at) => framed(size, at + 1));
@@ -45,7 +47,7 @@ describe('MessageAssembler', () => {
 
   it('allocates memory for received bytes, not for the declared length', () => {
     let held = 0;
-    const assembler = new MessageAssembler(MAX, (bytes) => {
+    const assembler = new MessageAssembler(unpooled, MAX, (bytes) => {
       held += bytes;
     });
     const message = framed(MAX, 7);
@@ -55,17 +57,28 @@ describe('MessageAssembler', () => {
     expect(held).to.be.within(1_000_000, 2_100_000);
   });
 
+  it('counts the whole pooled buffer of a message', () => {
+    const pool = new BufferPool({ poison: true });
+    releaseBytes(pool.acquire(150_000));
+    let held = 0;
+    const assembler = new MessageAssembler(pool, MAX, (bytes) => {
+      held += bytes;
+    });
+    const [message] = assembler.write(framed(100_000, 7));
+    expect(held).to.equal(message!.buffer.byteLength).and.be.at.least(150_000);
+  });
+
   it('rejects a message whose declared length is above the limit', () => {
-    const assembler = new MessageAssembler(100, () => undefined);
+    const assembler = new MessageAssembler(unpooled, 100, () => undefined);
     expect(() => assembler.write(framed(101, 0).subarray(0, 5))).to.throw('larger than max (101 vs 100)');
   });
 
   it('detects a message in tiny fragments, but accepts many small messages', () => {
-    const crumbs = new MessageAssembler(MAX, () => undefined);
+    const crumbs = new MessageAssembler(unpooled, MAX, () => undefined);
     crumbs.write(framed(MAX, 0).subarray(0, 5));
     for (let at = 0; at < 1_100; at++) crumbs.write(Buffer.alloc(1));
     expect(crumbs.isCrumbled).to.equal(true);
-    const messages = new MessageAssembler(MAX, () => undefined);
+    const messages = new MessageAssembler(unpooled, MAX, () => undefined);
     for (let at = 0; at < 5_000; at++) messages.write(framed(10, 0));
     expect(messages.isCrumbled).to.equal(false);
   });

@@ -1,8 +1,20 @@
 // Serves a stream of the API over gRPC.
 
 import { status, type ServerDuplexStream, type ServerWritableStream } from '@grpc/grpc-js';
-import { ANONYMOUS_CALLER, type MessageStream, type OnDenied, type StreamDefinition } from '@tidemark/api';
-import { disableReadAhead, MalformedRequest, resetCall, UndecodableRequest } from '@tidemark/rpc';
+import {
+  ANONYMOUS_CALLER,
+  streams,
+  type MessageStream,
+  type OnDenied,
+  type StreamDefinition,
+} from '@tidemark/api';
+import {
+  borrowMessages,
+  disableReadAhead,
+  MalformedRequest,
+  resetCall,
+  UndecodableRequest,
+} from '@tidemark/rpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -20,15 +32,18 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   readonly traceParent;
   readonly #context: Pick<ProcessContext, 'log' | 'onFatal'>;
   readonly #call: StreamCall;
+  readonly #releaseMessage: (() => void) | undefined;
   /** Resolves the pending call of `sent`. */
   #taken: (() => void) | undefined;
 
-  constructor(context: Pick<ProcessContext, 'log' | 'onFatal'>, call: StreamCall) {
+  /** With `borrows`, the bytes of a received message are only valid until the listener returns. */
+  constructor(context: Pick<ProcessContext, 'log' | 'onFatal'>, call: StreamCall, borrows = false) {
     this.#context = context;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
     this.traceParent = traceParentOf(call.metadata);
     if (hasRequestStream(call)) disableReadAhead(call);
+    this.#releaseMessage = borrows ? borrowMessages(call) : undefined;
   }
 
   get isOver(): boolean {
@@ -47,6 +62,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
       } catch (thrown) {
         this.fail(thrown);
       }
+      this.#releaseMessage?.();
     };
     if (hasRequestStream(this.#call)) this.#call.on('data', receive);
     else receive(this.#call.request);
@@ -101,8 +117,9 @@ export function streamCall<Context extends ProcessContext, Received, Sent>(
   onDenied?: OnDenied,
 ): (call: StreamCall) => void {
   const metrics = context.metrics.rpc(definition.name);
+  const borrows = definition.name === streams.produceStream.name;
   return (call) => {
-    const stream = new GrpcStream<Received, Sent>(context, call);
+    const stream = new GrpcStream<Received, Sent>(context, call, borrows);
     const handler = definition.open(context, stream, onDenied);
     const endings = endingsOf(context.closing);
     metrics.streams += 1;

@@ -58,16 +58,20 @@ interface WrappedCall {
   readonly stream?: CallStream;
 }
 
+/** `call` is the grpc-js call object of a handler. */
+export function baseCallBehind(call: object): BaseCall {
+  let inner = (call as { readonly call?: WrappedCall }).call;
+  while (inner?.nextCall !== undefined) inner = inner.nextCall;
+  requireInternal(inner?.stream !== undefined, 'ServerDuplexStreamImpl.call.nextCall.stream');
+  return inner as BaseCall;
+}
+
 /**
  * Resets the HTTP/2 stream of a call immediately. grpc-js can only send a status, which is queued behind pending messages and never reaches
  * a client that does not read. `call` is the grpc-js call object of the handler. The client receives RESOURCE_EXHAUSTED when it reads again.
  */
 export function resetCall(call: object): void {
-  let inner = (call as { readonly call?: WrappedCall }).call;
-  while (inner?.nextCall !== undefined) inner = inner.nextCall;
-  const stream = inner?.stream;
-  requireInternal(stream !== undefined, 'ServerDuplexStreamImpl.call.nextCall.stream');
-  stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  baseCallBehind(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Assembles one message from the chunks of a connection, in a pooled buffer. Contract: the buffer grows with the received data, so a peer cannot
 // claim memory by announcing a length.
 
-import { releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
+import { releaseBytes, SLAB_BYTES, unpoolBytes, type BufferPool } from '@tidemark/core';
 
 /** A buffer has up to this multiple of the received bytes, so that a typical message is not moved. Above the size, it only doubles. */
 const FAST_GROWTH = 64;
@@ -10,14 +10,22 @@ const MAX_FAST_GROWTH_BYTES = 4 * 1024 * 1024;
 const MIN_DIRECT_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
+/** The memory that bytes from a pool occupy. Small ones share a slab, so only their own size counts. */
+export function occupiedBytesOf(bytes: Uint8Array): number {
+  const { byteLength } = bytes.buffer;
+  return byteLength === SLAB_BYTES && bytes.length < SLAB_BYTES / 2 ? bytes.length : byteLength;
+}
+
 export class FrameAssembler {
   /** In bytes. */
   readonly length: number;
   readonly #buffers: BufferPool;
+  readonly #maxFastGrowthBytes: number;
   #bytes: Uint8Array = NO_BYTES;
   #filled = 0;
 
-  constructor(buffers: BufferPool, length: number) {
+  constructor(buffers: BufferPool, length: number, maxFastGrowthBytes = MAX_FAST_GROWTH_BYTES) {
+    this.#maxFastGrowthBytes = maxFastGrowthBytes;
     this.#buffers = buffers;
     this.length = length;
   }
@@ -33,6 +41,11 @@ export class FrameAssembler {
   /** At most `length`. */
   get allocatedBytes(): number {
     return this.#bytes.length;
+  }
+
+  /** Like `allocatedBytes`, but includes the unused end of a pooled buffer. */
+  get occupiedBytes(): number {
+    return occupiedBytesOf(this.#bytes);
   }
 
   /** Where a socket can put the next bytes, so that `add` need not copy them. */
@@ -68,7 +81,7 @@ export class FrameAssembler {
 
   #reserve(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
-    const generous = Math.max(2 * bytes, Math.min(FAST_GROWTH * bytes, MAX_FAST_GROWTH_BYTES));
+    const generous = Math.max(2 * bytes, Math.min(FAST_GROWTH * bytes, this.#maxFastGrowthBytes));
     const larger = this.#buffers.acquire(Math.min(this.length, generous));
     if (this.#filled > 0) {
       larger.set(this.#bytes.subarray(0, this.#filled));

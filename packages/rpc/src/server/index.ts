@@ -15,6 +15,7 @@ export {
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
 export * from './receive-memory.ts';
+export { borrowMessages } from './received-calls.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';
 export * from './request-guard.ts';

@@ -2,14 +2,13 @@
 // is complete. For pieces of one byte, this takes 200 bytes per byte that no limit covers. Here, the buffer grows with the received data,
 // not with the declared length, and `held` reports every change of its size in bytes.
 
+import { releaseBytes, type BufferPool } from '@tidemark/core';
+import { FrameAssembler } from './frame-assembler.ts';
+
 /** Every message has a prefix of 5 bytes: the compression flag and the length. */
 export const PREFIX_BYTES = 5;
-/** Initial size of the buffer for a long message, in bytes. */
-const FIRST_BYTES = 64 * 1024;
-/**
- * Up to this size, the second allocation covers the whole message, so that a typical batch is copied only once. Larger buffers are doubled.
- */
-const AT_ONCE_BYTES = 1024 * 1024 + FIRST_BYTES;
+/** Fits a typical request, so that it is copied only once. Larger buffers only double, because a connection can have many calls. */
+const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
 
 /**
  * A message in more pieces than this must have pieces of a reasonable average size. Otherwise it is an attack on the CPU time per frame.
@@ -18,49 +17,59 @@ const MAX_SMALL_PIECES = 1_000;
 const SMALL_PIECE_BYTES = 256;
 
 export class MessageAssembler {
+  /** Where the next message is assembled. */
+  buffers: BufferPool;
   readonly #maxBytes: number;
   readonly #held: (bytes: number) => void;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #prefixBytes = 0;
   /** The current message with its prefix. Undefined between messages. */
-  #message: Buffer | undefined;
+  #message: FrameAssembler | undefined;
   #filled = 0;
-  #wanted = 0;
   #pieces = 0;
 
   /**
    * `held` is called with the number of additionally allocated bytes. Completed messages still count until their receiver releases them.
    */
-  constructor(maxBytes: number, held: (bytes: number) => void) {
+  constructor(buffers: BufferPool, maxBytes: number, held: (bytes: number) => void) {
+    this.buffers = buffers;
     this.#maxBytes = maxBytes;
     this.#held = held;
   }
 
   /**
-   * Returns all messages that are completed by this data, including their prefixes. Throws if a message is too large, which grpc-js reports
-   * as RESOURCE_EXHAUSTED.
+   * Returns all messages that are completed by this data, each with its prefix and one reference. Throws if a message is too large, which
+   * grpc-js reports as RESOURCE_EXHAUSTED.
    */
   write(data: Buffer): Buffer[] {
     const whole: Buffer[] = [];
+    let addedBytes = -this.#occupiedBytes;
     let at = 0;
     this.#pieces += 1;
     while (at < data.length) {
       if (this.#message === undefined) {
-        const taken = data.copy(this.#prefix, this.#prefixBytes, at, at + PREFIX_BYTES - this.#prefixBytes);
-        this.#prefixBytes += taken;
-        at += taken;
+        while (this.#prefixBytes < PREFIX_BYTES && at < data.length)
+          this.#prefix[this.#prefixBytes++] = data[at++]!;
         if (this.#prefixBytes < PREFIX_BYTES) break;
-        this.#begin(data.length - at);
+        const length = this.#prefix.readUInt32BE(1);
+        if (length > this.#maxBytes) {
+          for (const message of whole) releaseBytes(message);
+          throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
+        }
+        this.#message = new FrameAssembler(this.buffers, PREFIX_BYTES + length, MAX_FAST_GROWTH_BYTES);
+        this.#message.add(this.#prefix, 0);
+        this.#pieces = 1;
       }
-      const message = this.#roomFor(Math.min(data.length - at, this.#wanted - this.#filled));
-      const taken = data.copy(message, this.#filled, at, at + this.#wanted - this.#filled);
-      this.#filled += taken;
-      at += taken;
-      if (this.#filled < this.#wanted) break;
-      whole.push(message);
+      at += this.#message.add(data, at);
+      this.#filled = this.#message.receivedBytes;
+      if (!this.#message.isComplete) break;
+      addedBytes += this.#occupiedBytes;
+      whole.push(this.#message.finish());
       this.#message = undefined;
       this.#prefixBytes = 0;
     }
+    // This comes last, because it can end the call and drop the current message.
+    this.#held(addedBytes + this.#occupiedBytes);
     return whole;
   }
 
@@ -71,36 +80,12 @@ export class MessageAssembler {
 
   /** Discards the current message. */
   drop(): void {
+    this.#message?.discard();
     this.#message = undefined;
     this.#prefixBytes = 0;
   }
 
-  #begin(available: number): void {
-    const length = this.#prefix.readUInt32BE(1);
-    if (length > this.#maxBytes) {
-      throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
-    }
-    this.#wanted = PREFIX_BYTES + length;
-    const room = Math.min(this.#wanted, PREFIX_BYTES + Math.max(available, FIRST_BYTES));
-    this.#message = Buffer.allocUnsafe(room);
-    this.#prefix.copy(this.#message);
-    this.#filled = PREFIX_BYTES;
-    this.#pieces = 1;
-    this.#held(room);
-  }
-
-  #roomFor(bytes: number): Buffer {
-    const message = this.#message!;
-    const needed = this.#filled + bytes;
-    if (needed <= message.length) return message;
-    const room =
-      this.#wanted <= AT_ONCE_BYTES
-        ? this.#wanted
-        : Math.min(this.#wanted, Math.max(needed, message.length * 2));
-    const larger = Buffer.allocUnsafe(room);
-    message.copy(larger, 0, 0, this.#filled);
-    this.#message = larger;
-    this.#held(room - message.length);
-    return larger;
+  get #occupiedBytes(): number {
+    return this.#message?.occupiedBytes ?? 0;
   }
 }

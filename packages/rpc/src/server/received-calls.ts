@@ -6,13 +6,16 @@
 import { status, type ServerInterceptor } from '@grpc/grpc-js';
 import { constants } from 'node:http2';
 import { createGunzip, createInflate } from 'node:zlib';
+import { BufferPool, releaseBytes, unpoolBytes } from '@tidemark/core';
 import { logService } from '../definitions.ts';
 import {
+  baseCallBehind,
   baseCallOf,
   withoutWrapper,
   type BaseCall,
   type BaseCallListener,
 } from '../grpc-internals/server-call.ts';
+import { occupiedBytesOf } from './frame-assembler.ts';
 import { MessageAssembler, PREFIX_BYTES } from './message-assembler.ts';
 import type { Received, ReceiveMemory } from './receive-memory.ts';
 
@@ -24,16 +27,35 @@ const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
 
 export function receivedCalls(memory: ReceiveMemory, maxRequestBytes: number): ServerInterceptor {
+  const unpooled = new BufferPool({ maxIdleBytes: 0 });
   return (method, intercepted) => {
     const call = baseCallOf(intercepted);
     const keeps = !method.requestStream && method.path !== logService.Produce.path;
-    new ReceivedCall(call, { memory, maxBytes: maxRequestBytes, isSingle: !method.requestStream, keeps });
+    new ReceivedCall(call, {
+      memory,
+      unpooled,
+      maxBytes: maxRequestBytes,
+      isSingle: !method.requestStream,
+      keeps,
+    });
     return withoutWrapper(intercepted);
   };
 }
 
+/**
+ * Assembles the messages of a request stream in pooled buffers. A handler calls this with its grpc-js call before it starts to read. It must
+ * call the returned function once after each message, which releases the bytes of that message. The calls of the simulator do not
+ * belong to a `CallServer`, and have no pooled messages.
+ */
+export function borrowMessages(call: object): () => void {
+  const { decoder } = baseCallBehind(call);
+  return decoder instanceof ReceivedCall ? decoder.lend() : () => undefined;
+}
+
 interface ReceivedCallOptions {
   readonly memory: ReceiveMemory;
+  /** Never reuses a buffer, so that messages stay valid unless their handler borrows them. */
+  readonly unpooled: BufferPool;
   readonly maxBytes: number;
   /** The call has a single request message, which the handler receives only after the end of the request stream. */
   readonly isSingle: boolean;
@@ -49,7 +71,9 @@ class ReceivedCall implements Received {
   readonly #assembler: MessageAssembler;
   readonly #options: ReceivedCallOptions;
   /** Complete messages that the handler has not received yet, in order. Compressed ones include both sizes. */
-  readonly #whole: { bytes: number }[] = [];
+  readonly #whole: { readonly message: Buffer; bytes: number }[] = [];
+  /** Messages that were passed on and not released yet, in order. A paused stream delivers them later. Undefined until `lend`. */
+  #lent: Buffer[] | undefined;
   /** Size of the single message that grpc-js holds until the end of the request stream. */
   #unendedBytes = 0;
   /** Callbacks that stop the decompression of messages. Messages in the same frame are decompressed concurrently. */
@@ -63,8 +87,8 @@ class ReceivedCall implements Received {
     this.#call = call;
     this.#memory = options.memory;
     this.#options = options;
-    this.#assembler = new MessageAssembler(options.maxBytes, (bytes) => this.#hold(bytes));
-    call.decoder = { write: (data) => this.#write(data) };
+    this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes, (bytes) => this.#hold(bytes));
+    call.decoder = this;
     call.decompressMessage = (message, encoding) => this.#inflated(message, encoding);
     const start = call.start.bind(call);
     call.start = (listener) => start(this.#listening(listener));
@@ -78,20 +102,33 @@ class ReceivedCall implements Received {
     this.#call.sendStatus({ code: status.RESOURCE_EXHAUSTED, details, metadata: null });
   }
 
+  lend(): () => void {
+    this.#assembler.buffers = this.#memory.buffers;
+    this.#lent = [];
+    return () => {
+      const message = this.#lent?.shift();
+      if (message !== undefined) releaseBytes(message);
+    };
+  }
+
   #hold(bytes: number): void {
     if (!this.#over) this.#memory.change(this, bytes);
   }
 
-  #write(data: Buffer): Buffer[] {
-    const whole = this.#assembler.write(data);
+  /** Called by grpc-js for each DATA frame. */
+  write(data: Buffer): Buffer[] {
+    const whole = this.#over ? [] : this.#assembler.write(data);
     if (this.#assembler.isCrumbled) {
       // Close the whole connection: the client would continue, and each frame costs CPU time even after the call has ended.
       this.#end();
       this.#call.stream.session?.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
     }
     // The received data has ended this call, so grpc-js must not process it further.
-    if (this.#over) return [];
-    for (const message of whole) this.#whole.push({ bytes: message.length });
+    if (this.#over) {
+      for (const message of whole) releaseBytes(message);
+      return [];
+    }
+    for (const message of whole) this.#whole.push({ message, bytes: occupiedBytesOf(message) });
     return whole;
   }
 
@@ -99,7 +136,10 @@ class ReceivedCall implements Received {
     return {
       onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
       onReceiveMessage: (message) => {
-        const bytes = this.#whole.shift()?.bytes ?? 0;
+        const whole = this.#whole.shift();
+        if (whole === undefined) return;
+        this.#lent?.push(whole.message);
+        const { bytes } = whole;
         const { isSingle, keeps } = this.#options;
         const kept = keeps ? Math.max(0, bytes - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR : 0;
         const unended = isSingle ? Math.max(0, bytes - kept) : 0;
@@ -167,9 +207,16 @@ class ReceivedCall implements Received {
     this.#over = true;
     this.#memory.end(this);
     this.#assembler.drop();
-    this.#whole.length = 0;
+    // grpc-js, zlib or the handler may still read these messages.
+    for (const { message } of this.#whole.splice(0)) abandon(message);
+    for (const message of this.#lent?.splice(0) ?? []) abandon(message);
     for (const stop of [...this.#stopInflating]) stop();
   }
+}
+
+function abandon(message: Buffer): void {
+  unpoolBytes(message);
+  releaseBytes(message);
 }
 
 function refused(code: status, details: string): Promise<never> {
