@@ -47,7 +47,7 @@ export class GatheredMessage implements CopiedMessage {
       target.set(part, position);
       position += part.length;
     }
-    return this.byteLength;
+    return position - at;
   }
 
   toBuffer(): Buffer {

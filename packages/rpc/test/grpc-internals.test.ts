@@ -144,6 +144,24 @@ describe('grpc-js internals', () => {
     expect(calls[1]).to.equal(calls[0]);
   });
 
+  it('server-call.ts: a call writes one replaced frame at a time, and does not use it after the callback', async () => {
+    const frame = Buffer.alloc(5 + 300_000);
+    frame.writeUInt32BE(300_000, 1);
+    const interceptor: ServerInterceptor = (_method, intercepted) => {
+      baseCallOf(intercepted).serializeMessage = (message) => frame.fill(message as Buffer, 5);
+      return withoutWrapper(intercepted);
+    };
+    const stream = await exchange(
+      (call) => {
+        for (const letter of 'abc') call.write(Buffer.from(letter));
+        call.end();
+      },
+      [interceptor],
+    );
+    const answers = (await stream.toArray()) as Buffer[];
+    expect(answers.map((answer) => String.fromCharCode(...new Set(answer)))).to.deep.equal(['a', 'b', 'c']);
+  });
+
   it('server-call.ts: read-ahead can be disabled, and the peer has an address and a port', async () => {
     let before = 0;
     let after = -1;

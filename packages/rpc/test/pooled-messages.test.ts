@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { expect } from 'chai';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { BufferPool } from '@tidemark/core';
-import { borrowMessages, defaultGrpcLimits, GrpcListener, ReceiveMemory } from '@tidemark/rpc';
+import { borrowMessages, defaultGrpcLimits, GrpcListener, ReceiveMemory, resetCall } from '@tidemark/rpc';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
@@ -111,4 +111,29 @@ describe('pooled gRPC messages', () => {
     await once(call.resume(), 'cancelled');
     expect([memory.givenUpCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
   });
+
+  it('reuses the frame of a response after it was written', async () => {
+    for (const message of messages) call.write(message);
+    call.end();
+    await once(stream.end(), 'readable');
+    expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(allFramed())).to.equal(true);
+    expect(pool.usedCount).to.equal(0);
+    expect(pool.idleBytes).to.be.within(300_000, 400_000);
+  });
+
+  const interruptions = {
+    'the client cancels the call': () => stream.close(constants.NGHTTP2_CANCEL),
+    'the connection closes': () => session.destroy(),
+    'the server resets the call': () => resetCall(call),
+  };
+  for (const [name, interrupt] of Object.entries(interruptions)) {
+    it(`does not reuse a partly written frame if ${name}`, async () => {
+      call.write(Buffer.alloc(1_000_000));
+      await once(stream, 'readable');
+      expect(pool.usedCount).to.equal(1);
+      interrupt();
+      await until(() => pool.usedCount === 0);
+      expect(pool.idleBytes).to.equal(0);
+    });
+  }
 });

@@ -10,6 +10,8 @@ interface CallStream {
     readonly socket?: { readonly remoteAddress?: string };
     destroy(error: undefined, code: number): void;
   };
+  readonly closed: boolean;
+  readonly destroyed: boolean;
   once(event: 'close', listener: () => void): unknown;
   close(code: number): void;
 }
@@ -27,6 +29,10 @@ export interface BaseCall {
   decoder: { write(data: Buffer): Buffer[] };
   decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
   start(listener: BaseCallListener): void;
+  /** Returns the frame that `sendMessage` writes. */
+  serializeMessage(message: unknown): Buffer;
+  /** `written` follows the callback of the HTTP/2 write, unless that reports an error. The next message is sent after it. */
+  sendMessage(message: unknown, written: () => void): void;
   sendStatus(status: { code: status; details: string; metadata: null }): void;
   readonly stream: CallStream;
 }
@@ -42,6 +48,7 @@ export function baseCallOf(intercepted: Intercepted): BaseCall {
     'BaseServerInterceptingCall.decompressMessage',
   );
   requireInternal(typeof call.stream?.once === 'function', 'BaseServerInterceptingCall.stream');
+  requireInternal(typeof call.serializeMessage === 'function', 'BaseServerInterceptingCall.serializeMessage');
   return call as BaseCall;
 }
 

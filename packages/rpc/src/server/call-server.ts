@@ -12,6 +12,7 @@ import {
 import { peerName } from '../grpc-internals/server-call.ts';
 import type { PeerConnection } from './connection-acceptor.ts';
 import { messageDeadline } from './message-deadline.ts';
+import { pooledResponses } from './pooled-responses.ts';
 import type { ReceiveMemory } from './receive-memory.ts';
 import { receivedCalls } from './received-calls.ts';
 
@@ -60,8 +61,12 @@ export class CallServer {
       'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
       'grpc.keepalive_permit_without_calls': 1,
       'grpc.enable_channelz': 0,
-      // The first interceptor receives the call object of grpc-js itself.
-      interceptors: [receivedCalls(received, limits.maxRequestBytes), messageDeadline(limits.beginTimeoutMs)],
+      // The first two interceptors need the call object of grpc-js itself.
+      interceptors: [
+        receivedCalls(received, limits.maxRequestBytes),
+        pooledResponses(received.buffers),
+        messageDeadline(limits.beginTimeoutMs),
+      ],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());

@@ -3,10 +3,9 @@
 // not with the declared length, and `held` reports every change of its size in bytes.
 
 import { releaseBytes, type BufferPool } from '@tidemark/core';
+import { PREFIX_BYTES } from '../message-frame.ts';
 import { FrameAssembler } from './frame-assembler.ts';
 
-/** Every message has a prefix of 5 bytes: the compression flag and the length. */
-export const PREFIX_BYTES = 5;
 /** Fits a typical request, so that it is copied only once. Larger buffers only double, because a connection can have many calls. */
 const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
 

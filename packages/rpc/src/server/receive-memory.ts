@@ -38,7 +38,7 @@ class Holder<Key> {
 const ALL = (): boolean => true;
 
 export class ReceiveMemory {
-  /** Where the messages are assembled. */
+  /** Where the messages are assembled. gRPC responses are framed there too. */
   readonly buffers: BufferPool;
   readonly #limitBytes: number;
   readonly #addresses = new Holder<string>();

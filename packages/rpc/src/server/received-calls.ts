@@ -15,8 +15,9 @@ import {
   type BaseCall,
   type BaseCallListener,
 } from '../grpc-internals/server-call.ts';
+import { PREFIX_BYTES } from '../message-frame.ts';
 import { occupiedBytesOf } from './frame-assembler.ts';
-import { MessageAssembler, PREFIX_BYTES } from './message-assembler.ts';
+import { MessageAssembler } from './message-assembler.ts';
 import type { Received, ReceiveMemory } from './receive-memory.ts';
 
 /**

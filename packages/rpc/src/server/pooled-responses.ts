@@ -1,0 +1,33 @@
+// Sends responses in pooled frames, where grpc-js would allocate one per message. Contract: a frame is reused only after its write has
+// completed on an open stream. Otherwise the socket may still refer to it, so it is left to the garbage collector.
+
+import type { ServerInterceptor } from '@grpc/grpc-js';
+import { releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
+import { baseCallOf, withoutWrapper } from '../grpc-internals/server-call.ts';
+import { frameOf } from '../message-frame.ts';
+
+/** Must come before any interceptor that wraps the call. */
+export function pooledResponses(buffers: BufferPool): ServerInterceptor {
+  return (method, intercepted) => {
+    const call = baseCallOf(intercepted);
+    const { stream } = call;
+    /** A call writes one message at a time. */
+    let frame: Buffer | undefined;
+    const release = (isWritten: boolean): void => {
+      if (frame === undefined) return;
+      if (!isWritten) unpoolBytes(frame);
+      releaseBytes(frame);
+      frame = undefined;
+    };
+    call.serializeMessage = (message) => (frame = frameOf(method.responseSerialize(message), buffers));
+    const send = call.sendMessage.bind(call);
+    call.sendMessage = (message, written) =>
+      send(message, () => {
+        // Node also reports success for a write that was cancelled with its stream.
+        release(!stream.closed && !stream.destroyed);
+        written();
+      });
+    stream.once('close', () => release(false));
+    return withoutWrapper(intercepted);
+  };
+}
