@@ -57,15 +57,19 @@ describe('MessageAssembler', () => {
     expect(held).to.be.within(1_000_000, 2_100_000);
   });
 
-  it('counts the whole pooled buffer of a message', () => {
+  it('counts the whole pooled buffer of a message, which stays within the size limit', () => {
     const pool = new BufferPool({ poison: true });
     releaseBytes(pool.acquire(150_000));
     let held = 0;
-    const assembler = new MessageAssembler(pool, MAX, (bytes) => {
+    const assembler = new MessageAssembler(unpooled, MAX, (bytes) => {
       held += bytes;
     });
+    assembler.pool = pool;
     const [message] = assembler.write(framed(100_000, 7));
     expect(held).to.equal(message!.buffer.byteLength).and.be.at.least(150_000);
+    held = 0;
+    assembler.write(framed(MAX, 7));
+    expect(held).to.equal(5 + MAX);
   });
 
   it('rejects a message whose declared length is above the limit', () => {

@@ -16,8 +16,9 @@ const MAX_SMALL_PIECES = 1_000;
 const SMALL_PIECE_BYTES = 256;
 
 export class MessageAssembler {
-  /** Where the next message is assembled. */
-  buffers: BufferPool;
+  /** Set by a receiver that releases its messages. */
+  pool: BufferPool | undefined;
+  readonly #unpooled: BufferPool;
   readonly #maxBytes: number;
   readonly #held: (bytes: number) => void;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
@@ -30,8 +31,8 @@ export class MessageAssembler {
   /**
    * `held` is called with the number of additionally allocated bytes. Completed messages still count until their receiver releases them.
    */
-  constructor(buffers: BufferPool, maxBytes: number, held: (bytes: number) => void) {
-    this.buffers = buffers;
+  constructor(unpooled: BufferPool, maxBytes: number, held: (bytes: number) => void) {
+    this.#unpooled = unpooled;
     this.#maxBytes = maxBytes;
     this.#held = held;
   }
@@ -55,7 +56,10 @@ export class MessageAssembler {
           for (const message of whole) releaseBytes(message);
           throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
         }
-        this.#message = new FrameAssembler(this.buffers, PREFIX_BYTES + length, MAX_FAST_GROWTH_BYTES);
+        const frameBytes = PREFIX_BYTES + length;
+        // A pooled buffer can be twice as large as its message, and the memory limit may allow only `maxBytes`.
+        const pool = 2 * frameBytes <= this.#maxBytes ? this.pool : undefined;
+        this.#message = new FrameAssembler(pool ?? this.#unpooled, frameBytes, MAX_FAST_GROWTH_BYTES);
         this.#message.add(this.#prefix, 0);
         this.#pieces = 1;
       }

@@ -104,7 +104,7 @@ class ReceivedCall implements Received {
   }
 
   lend(): () => void {
-    this.#assembler.buffers = this.#memory.buffers;
+    this.#assembler.pool = this.#memory.buffers;
     this.#lent = [];
     return () => {
       const message = this.#lent?.shift();
