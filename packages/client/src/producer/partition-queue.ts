@@ -235,11 +235,10 @@ export class PartitionQueue {
   /** Creation time of the oldest incomplete batch; undefined if there is none. */
   get oldestMs(): number | undefined {
     let oldest: number | undefined;
-    for (const batch of [...this.#inFlight, ...this.#returned, ...this.#closed]) {
-      if (!batch.settled && (oldest === undefined || batch.createdAtMs < oldest)) oldest = batch.createdAtMs;
-    }
-    if (this.open !== undefined && (oldest === undefined || this.open.createdAtMs < oldest)) {
-      oldest = this.open.createdAtMs;
+    // There can be thousands of closed batches, but they are in the order of their creation.
+    const firstClosed = this.#closed.find(({ settled }) => !settled);
+    for (const batch of [firstClosed, this.open, ...this.#inFlight, ...this.#returned]) {
+      if (batch?.settled === false) oldest = Math.min(oldest ?? Infinity, batch.createdAtMs);
     }
     return oldest;
   }
