@@ -406,7 +406,7 @@ export class RecordAccumulator {
       this.#refuse(waiting.callback, new TidemarkError('REQUEST_TIMED_OUT', text));
       return;
     }
-    const record = { ...waiting, cohort: this.#cohorts.join() };
+    const record = { cohort: this.#cohorts.join(), ...waiting };
     this.#waitingBytes += record.bytes;
     metrics.recordsWaiting += 1;
     if (topic.info === undefined) this.#unplaced.add(record);
