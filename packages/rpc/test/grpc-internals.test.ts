@@ -17,6 +17,7 @@ import {
 } from '@grpc/grpc-js';
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
+import { allowOwnFrames, type FramingMessage } from '../src/grpc-internals/own-frames.ts';
 import {
   baseCallBehind,
   baseCallOf,
@@ -197,6 +198,19 @@ describe('grpc-js internals', () => {
     stream.write(message('there'));
     const [answer] = (await once(stream, 'data')) as [Buffer];
     expect(answer.toString()).to.equal('there and back');
+  });
+
+  it('own-frames.ts: a request can provide its frame', async () => {
+    await exchange((call) =>
+      call.on('data', (bytes: Buffer) => call.write(bytes)).on('end', () => call.end()),
+    );
+    allowOwnFrames(client);
+    const stream = client.makeBidiStreamRequest(PATH, same, same);
+    const frame = Buffer.concat([Buffer.from([0, 0, 0, 0, 3]), Buffer.from('own')]);
+    const message: FramingMessage = { length: 3, byteLength: 3, copy: () => 0, frame: () => frame };
+    stream.write(asBuffer(message));
+    stream.end(Buffer.from('copied'));
+    expect((await stream.toArray()).map(String)).to.deep.equal(['own', 'copied']);
   });
 
   it('connector-credentials.ts: a custom function secures each connection', async () => {

@@ -2,7 +2,7 @@
 // breaks or an answer times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
 // stream sends nothing more.
 import { TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
+import type { BufferPool, Clock, Timer } from '@tidemark/core';
 import { errorFromStatus, logService, THROTTLE_CORRELATION_ID } from '@tidemark/rpc';
 import type { CallDefinition, ProduceStreamMessage, ResponseOf } from '@tidemark/rpc';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
@@ -15,6 +15,8 @@ type Stream = CallStream<ProduceStreamMessage, StreamAnswer>;
 export interface ProduceConnectionOptions<Request> {
   readonly channel: Connection;
   readonly clock: Clock;
+  /** For the frames of requests that get an answer. */
+  readonly frames: BufferPool;
   readonly requestTimeoutMs: number;
   /** Maximum number of requests in flight. */
   readonly window: number;
@@ -30,6 +32,7 @@ export interface ProduceConnectionOptions<Request> {
 
 interface Pending<Request> {
   readonly request: Request;
+  readonly message: ProduceStreamMessage;
   readonly sentMs: number;
   /** When the request next counts as slow. */
   slowMs: number;
@@ -76,9 +79,16 @@ export class ProduceConnection<Request> {
     const { clock, requestTimeoutMs } = this.#options;
     const nowMs = clock.monotonicMs();
     const deadlineMs = nowMs + requestTimeoutMs;
-    this.#pending.set(correlationId, { request, sentMs: nowMs, deadlineMs, slowMs: nowMs + SLOW_ANSWER_MS });
+    this.#pending.set(correlationId, {
+      request,
+      message,
+      sentMs: nowMs,
+      deadlineMs,
+      slowMs: nowMs + SLOW_ANSWER_MS,
+    });
     this.#watch();
     const stream = (this.#stream ??= this.#open());
+    if (expectAnswer) message.useFrames(this.#options.frames);
     stream.write(message, () => {
       if (!expectAnswer && stream === this.#stream) this.#answered(correlationId, undefined);
     });
@@ -136,6 +146,7 @@ export class ProduceConnection<Request> {
     const pending = this.#pending.get(correlationId);
     if (pending === undefined) return;
     this.#pending.delete(correlationId);
+    pending.message.releaseFrame();
     this.#options.onAnswer(pending.request, answer);
   }
 

@@ -1,7 +1,7 @@
 // Sends queued batches, using one stream per leader. `BatchOutcomes` handles the answers. Event-driven: new batches, answers, metadata
 // changes and expired pauses call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
-import { backoffMs, DeadlineTimer, TidemarkError } from '@tidemark/core';
+import { backoffMs, BufferPool, DeadlineTimer, TidemarkError } from '@tidemark/core';
 import type { Timer } from '@tidemark/core';
 import { encodeProduceStreamRequest } from '@tidemark/rpc';
 import type { ProduceEntry } from '@tidemark/rpc';
@@ -40,6 +40,8 @@ interface Broker {
   deposedTimer: Timer | undefined;
 }
 
+/** Limit for the unused request frames that a producer keeps, in bytes. */
+const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
 /**
  * How long a former leader may take to answer for its batches. A live broker rejects them as soon as it learns about the election. A
  * frozen or disconnected one would hold them until request.timeout.ms.
@@ -57,6 +59,7 @@ export class ProducerSender {
   readonly #build: BuildOptions;
   readonly #ready = new Set<PartitionQueue>();
   readonly #brokers = new Map<number, Broker>();
+  readonly #frames = new BufferPool({ maxIdleBytes: MAX_IDLE_FRAME_BYTES });
   #nextCorrelationId = 1;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
@@ -243,6 +246,7 @@ export class ProducerSender {
       connection: new ProduceConnection({
         channel: connections.channel(address),
         clock,
+        frames: this.#frames,
         requestTimeoutMs: settings.requestTimeoutMs,
         window: settings.maxInFlight,
         onAnswer: (sent, answer) => this.#answered(broker, sent, answer),

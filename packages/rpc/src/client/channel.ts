@@ -7,6 +7,7 @@ import { Client, Metadata, connectivityState, credentials } from '@grpc/grpc-js'
 import type { ChannelCredentials, ClientDuplexStream, ClientUnaryCall, Interceptor } from '@grpc/grpc-js';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import type { Clock, Timer } from '@tidemark/core';
+import { allowOwnFrames } from '../grpc-internals/own-frames.ts';
 import { probeAddress, type AddressFinding } from './address-probe.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
@@ -201,10 +202,12 @@ export class Channel {
   }
 
   #connect(): Client {
-    return new Client(this.address, this.#options.credentials ?? credentials.createInsecure(), {
+    const client = new Client(this.address, this.#options.credentials ?? credentials.createInsecure(), {
       ...grpcOptions(this.#options),
       ...this.#interceptors(),
     });
+    allowOwnFrames(client);
+    return client;
   }
 
   #interceptors(): { interceptors?: Interceptor[] } {

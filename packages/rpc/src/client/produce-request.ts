@@ -1,7 +1,10 @@
 // Hand-written encoder for the client's produce requests. Batches are copied only once, from the buffer where they were encoded to the
 // frame that grpc-js sends. `onCopied` signals that their memory can be reused.
 import type { Buffer } from 'node:buffer';
-import { asBuffer, type CopiedMessage } from '../grpc-internals/copied-message.ts';
+import { releaseBytes, type BufferPool } from '@tidemark/core';
+import { asBuffer } from '../grpc-internals/copied-message.ts';
+import type { FramingMessage } from '../grpc-internals/own-frames.ts';
+import { frameOf } from '../message-frame.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
 import type { GatheredMessage } from '../protobuf-wire.ts';
 
@@ -18,9 +21,11 @@ export interface ProduceEntry {
 const ACKS_CODES = { 0: 1, 1: 2, [-1]: 3 } as const;
 
 /** A serialized ProduceStreamRequest. */
-export class ProduceStreamMessage implements CopiedMessage {
+export class ProduceStreamMessage implements FramingMessage {
   readonly #message: GatheredMessage;
   readonly #onCopied: () => void;
+  #frames: BufferPool | undefined;
+  #frame: Buffer | undefined;
 
   constructor(message: GatheredMessage, onCopied: () => void) {
     this.#message = message;
@@ -39,6 +44,22 @@ export class ProduceStreamMessage implements CopiedMessage {
     const copied = this.#message.copy(target, at);
     this.#onCopied();
     return copied;
+  }
+
+  /** Takes the frame from this pool. Without `releaseFrame`, it is left to the garbage collector. */
+  useFrames(frames: BufferPool): void {
+    this.#frames = frames;
+  }
+
+  frame(): Buffer | undefined {
+    if (this.#frames !== undefined) this.#frame = frameOf(this, this.#frames);
+    return this.#frame;
+  }
+
+  /** Only a response proves that the frame was sent: grpc-js calls the callback of a write while it still buffers the frame. */
+  releaseFrame(): void {
+    if (this.#frame !== undefined) releaseBytes(this.#frame);
+    this.#frame = undefined;
   }
 
   /** The message as the type that grpc-js declares for serialized messages. */
