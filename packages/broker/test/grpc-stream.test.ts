@@ -1,6 +1,16 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { expect } from 'chai';
 import { Metadata } from '@grpc/grpc-js';
+import { BufferPool } from '@tidemark/core';
+import type { ProduceStreamRequestOutput } from '@tidemark/messages';
+import {
+  Channel,
+  defaultGrpcLimits,
+  GrpcListener,
+  logService,
+  ReceiveMemory,
+  serverLogService,
+} from '@tidemark/rpc';
 import { GrpcStream, type StreamCall } from '../src/grpc/grpc-stream.ts';
 
 /** A call that completes a write only when the test says so. */
@@ -31,5 +41,31 @@ describe('GrpcStream', () => {
     await dropped;
     await stream.sent({});
     expect(call.flushes).to.have.length(2);
+  });
+
+  it('releases a borrowed message after its listener has returned', async () => {
+    const pool = new BufferPool({ poison: true });
+    const listener = new GrpcListener(defaultGrpcLimits, undefined, new ReceiveMemory(1_000_000, pool));
+    const channel = new Channel(`127.0.0.1:${await listener.listen('127.0.0.1', 0)}`);
+    const batches = Buffer.alloc(100_000, 7);
+    let wasIntact = false;
+    const serve = (call: StreamCall): void => {
+      const stream = new GrpcStream<ProduceStreamRequestOutput, never>({} as never, call, true);
+      stream.onMessage(({ request }) => {
+        wasIntact = batches.equals(request!.partitions[0]!.batches);
+        stream.end();
+      });
+    };
+    listener.serve([[serverLogService(), { ProduceStream: serve }]]);
+    try {
+      const call = channel.stream(logService.ProduceStream);
+      call.write({ request: { partitions: [{ batches }] } });
+      await once(call.resume(), 'end');
+      expect([wasIntact, pool.usedCount]).to.deep.equal([true, 0]);
+      expect(pool.idleBytes).to.be.above(batches.length);
+    } finally {
+      channel.close();
+      await listener.close(0);
+    }
   });
 });
