@@ -15,7 +15,7 @@ describe('the messages of a Kafka connection', () => {
     fc.assert(
       fc.property(
         fc.array(size),
-        fc.array(fc.tuple(size, fc.boolean()), { size: 'medium' }),
+        fc.array(fc.tuple(size, fc.boolean(), fc.boolean()), { size: 'medium' }),
         (sizes, reads) => {
           const pool = new BufferPool({ poison: true });
           const frames = new Frames(100_000, pool);
@@ -29,10 +29,10 @@ describe('the messages of a Kafka connection', () => {
             releaseBytes(message);
             return true;
           };
-          for (const [bytes, isTaken] of reads) {
+          for (const [bytes, isTaken, isWaiting] of reads) {
             const into = target ?? new Uint8Array(bytes);
             const count = rest.copy(into, 0, 0, bytes);
-            frames.add(into.subarray(0, count));
+            frames.add(into.subarray(0, count), isWaiting);
             if (into !== target) into.fill(0);
             rest = rest.subarray(count);
             target = frames.target;

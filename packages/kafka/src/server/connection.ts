@@ -145,7 +145,7 @@ export class Connection implements Received {
     this.#activeAtMs = options.context.clock.monotonicMs();
     this.#stream.onData(
       (chunk) => {
-        this.#frames.add(chunk);
+        this.#frames.add(chunk, this.#mustWait);
         this.#proceed();
       },
       () => this.#frames.target,

@@ -21,7 +21,7 @@ export class Frames {
   #length = 0;
   #lengthBytes = 0;
   #message: FrameAssembler | undefined;
-  /** Copies of the chunks behind the next message. They are split only when it is their turn. */
+  /** Copies of the chunks whose turn has not come. Empty while `#message` is incomplete. */
   readonly #backlog: Uint8Array[] = [];
   #backlogBytes = 0;
 
@@ -31,9 +31,10 @@ export class Frames {
     this.#buffers = buffers;
   }
 
-  /** Does not keep `chunk`. */
-  add(chunk: Uint8Array): void {
-    const at = this.#backlog.length === 0 ? this.#assemble(chunk) : 0;
+  /** Does not keep `chunk`. With `isWaiting`, no message is begun: it would reserve memory for bytes that the connection does not read yet. */
+  add(chunk: Uint8Array, isWaiting = false): void {
+    const isDeferred = this.#backlog.length > 0 || (isWaiting && this.#message === undefined);
+    const at = isDeferred ? 0 : this.#assemble(chunk);
     if (at === chunk.length) return;
     this.#backlog.push(this.#buffers.copy(chunk.subarray(at)));
     this.#backlogBytes += chunk.length - at;
@@ -64,6 +65,7 @@ export class Frames {
    * can lower the usual one.
    */
   nextBytes(limit = this.#limit): number | undefined {
+    if (this.#message === undefined) this.#assembleBacklog();
     if (this.#lengthBytes < LENGTH_BYTES) return undefined;
     if (this.#message === undefined || this.#length > limit.bytes) {
       const { setting, bytes } = limit.bytes < this.#limit.bytes ? limit : this.#limit;
@@ -78,6 +80,10 @@ export class Frames {
     const message = this.#message!.finish();
     this.#message = undefined;
     this.#lengthBytes = 0;
+    return message;
+  }
+
+  #assembleBacklog(): void {
     while (this.#backlog.length > 0) {
       const chunk = this.#backlog[0]!;
       const at = this.#assemble(chunk);
@@ -88,7 +94,6 @@ export class Frames {
       }
       releaseBytes(this.#backlog.shift()!);
     }
-    return message;
   }
 
   /** Returns how many bytes of the chunk belong to the next message. */

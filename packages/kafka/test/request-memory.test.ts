@@ -1,0 +1,81 @@
+// The memory that Produce requests hold while they wait.
+
+import { expect } from 'chai';
+import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { BufferPool } from '@tidemark/core';
+import { ReceiveMemory } from '@tidemark/rpc';
+import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
+import { apiVersions, produce } from '../src/messages/index.ts';
+import { handlers } from '../src/requests/index.ts';
+import type { OutgoingMessage } from '../src/server/byte-stream.ts';
+import { Connection } from '../src/server/connection.ts';
+import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
+import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { Turns } from '../src/server/turns.ts';
+import type { ResponseOf } from '../src/wire/api.ts';
+import { responseHeader } from '../src/wire/header.ts';
+import { WireReader } from '../src/wire/reader.ts';
+import { startWithContext } from './kafka-client.ts';
+import { encoded } from './raw-client.ts';
+
+const produceOf = (value: string): Buffer =>
+  encoded(produce, 9, {
+    ...{ acks: -1, timeoutMs: 10_000, transactionalId: null },
+    topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records: batchOf([value]) }] }],
+  });
+
+describe('the memory of waiting Kafka requests', () => {
+  let broker: TestBroker;
+  let context: BrokerContext;
+
+  before(async () => {
+    ({ broker, context } = await startWithContext());
+    await broker.createTopic('orders');
+  });
+  after(() => broker.stop());
+
+  /** A connection whose client never reads. `answered` resolves with its first response. */
+  function connect() {
+    const received = new ReceiveMemory(10_000_000, new BufferPool({ poison: true }));
+    const ignore = (): void => undefined;
+    const fail = (cause: unknown): void => expect.fail(String(cause));
+    let receive!: (chunk: Buffer) => void;
+    let write!: (messages: readonly OutgoingMessage[]) => void;
+    const answered = new Promise<readonly OutgoingMessage[]>((resolve) => (write = resolve));
+    const connection = new Connection({
+      stream: {
+        ...{ write, onClose: ignore, pause: ignore, resume: ignore, end: ignore, destroy: ignore },
+        onData: (listener) => (receive = listener),
+      },
+      ...{ context, handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
+      ...{ maxRequestBytes: 2_000_000, turns: new Turns(), fetchSessions: new FetchSessionCache(0) },
+      ...{ shareSessions: new ShareSessionCache(), onDenied: ignore, onMalformed: fail, onFatal: fail },
+    });
+    return { connection, received, receive, answered };
+  }
+
+  function errorCodeOf([response]: readonly OutgoingMessage[]): number | undefined {
+    const reader = new WireReader(Buffer.concat(response!.parts).subarray(4));
+    responseHeader.read(reader, 1);
+    const { responses } = produce.response.read(reader, 9) as ResponseOf<typeof produce>;
+    return responses[0]!.partitionResponses[0]!.errorCode;
+  }
+
+  const large = produceOf('x'.repeat(900_000));
+
+  it('is only what has arrived while the producer is throttled', async () => {
+    const { connection, received, receive, answered } = connect();
+    connection.pause();
+    receive(large.subarray(0, 20_000));
+    expect(received.usedBytes).to.be.within(20_000, 21_000);
+    connection.resume();
+    receive(large.subarray(20_000));
+    expect(errorCodeOf(await answered)).to.equal(0);
+  });
+
+  it('is only what has arrived behind a request that is being handled', () => {
+    const { received, receive } = connect();
+    receive(Buffer.concat([encoded(apiVersions, 0, {}), large.subarray(0, 20_000)]));
+    expect(received.usedBytes).to.be.within(20_000, 21_000);
+  });
+});
