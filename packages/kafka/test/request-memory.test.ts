@@ -16,7 +16,7 @@ import type { ResponseOf } from '../src/wire/api.ts';
 import { responseHeader } from '../src/wire/header.ts';
 import { WireReader } from '../src/wire/reader.ts';
 import { startWithContext } from './kafka-client.ts';
-import { encoded } from './raw-client.ts';
+import { encoded, framed } from './raw-client.ts';
 
 const produceOf = (value: string): Buffer =>
   encoded(produce, 9, {
@@ -77,5 +77,13 @@ describe('the memory of waiting Kafka requests', () => {
     const { received, receive } = connect();
     receive(Buffer.concat([encoded(apiVersions, 0, {}), large.subarray(0, 20_000)]));
     expect(received.usedBytes).to.be.within(20_000, 21_000);
+  });
+
+  it('does not include bytes around the batches, which no limit counts', async () => {
+    const { received, receive, answered } = connect();
+    receive(framed(Buffer.concat([produceOf('small').subarray(4), Buffer.alloc(60_000)])));
+    expect(context.replicas.requestBudget.usedBytes).to.be.within(1, 100);
+    expect(received.buffers.usedCount).to.equal(0);
+    expect(errorCodeOf(await answered)).to.equal(0);
   });
 });
