@@ -51,4 +51,15 @@ describe('the messages of a Kafka connection', () => {
     frames.add(Buffer.concat([lengthOf(100_000_000), Buffer.alloc(10)]));
     expect(frames.heldBytes).to.be.within(10, 1_000);
   });
+
+  it('get their whole buffer at once only after a message of a similar size', () => {
+    const frames = new Frames(1_000_000);
+    const sent = Buffer.concat([lengthOf(1_000_000), Buffer.alloc(1_000_000)]);
+    frames.add(sent.subarray(0, 20_000));
+    expect(frames.heldBytes).to.be.below(40_000);
+    frames.add(sent.subarray(20_000));
+    releaseBytes(frames.next()!);
+    frames.add(sent.subarray(0, 20_000));
+    expect(frames.heldBytes).to.equal(1_000_000);
+  });
 });

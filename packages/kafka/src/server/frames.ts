@@ -24,6 +24,8 @@ export class Frames {
   /** Copies of the chunks whose turn has not come. Empty while `#message` is incomplete. */
   readonly #backlog: Uint8Array[] = [];
   #backlogBytes = 0;
+  /** The longest message so far. A client gets memory in advance only in proportion to what it has really sent. */
+  #longestBytes = 0;
 
   /** Longer messages are rejected before they are received. */
   constructor(maxBytes: number, buffers = new BufferPool()) {
@@ -78,6 +80,7 @@ export class Frames {
   next(): Buffer | undefined {
     if (this.nextBytes() === undefined) return undefined;
     const message = this.#message!.finish();
+    this.#longestBytes = Math.max(this.#longestBytes, message.length);
     this.#message = undefined;
     this.#lengthBytes = 0;
     return message;
@@ -104,7 +107,7 @@ export class Frames {
       this.#length = (this.#length << 8) | chunk[at++]!;
     }
     if (this.#length < 0 || this.#length > this.#limit.bytes) return at;
-    this.#message ??= new FrameAssembler(this.#buffers, this.#length);
+    this.#message ??= new FrameAssembler(this.#buffers, this.#length, 2 * this.#longestBytes);
     return at + this.#message.add(chunk, at);
   }
 }

@@ -24,8 +24,9 @@ export class FrameAssembler {
   #bytes: Uint8Array = NO_BYTES;
   #filled = 0;
 
-  constructor(buffers: BufferPool, length: number, maxFastGrowthBytes = MAX_FAST_GROWTH_BYTES) {
-    this.#maxFastGrowthBytes = maxFastGrowthBytes;
+  /** A buffer above `maxFastGrowthBytes` is less than twice as large as the received data. */
+  constructor(buffers: BufferPool, length: number, maxFastGrowthBytes = Infinity) {
+    this.#maxFastGrowthBytes = Math.min(maxFastGrowthBytes, MAX_FAST_GROWTH_BYTES);
     this.#buffers = buffers;
     this.length = length;
   }
@@ -81,7 +82,7 @@ export class FrameAssembler {
 
   #reserve(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
-    const generous = Math.max(2 * bytes, Math.min(FAST_GROWTH * bytes, this.#maxFastGrowthBytes));
+    const generous = Math.max(2 * bytes - 1, Math.min(FAST_GROWTH * bytes, this.#maxFastGrowthBytes));
     const larger = this.#buffers.acquire(Math.min(this.length, generous));
     if (this.#filled > 0) {
       larger.set(this.#bytes.subarray(0, this.#filled));
