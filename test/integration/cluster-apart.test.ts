@@ -116,15 +116,21 @@ describe('three controllers and two separate brokers', function () {
     for (let round = 0; round < 3; round++) {
       const leader = await cluster.leader();
       await eventually('records that flow', 5_000, () => sent.length > 10 || undefined);
-      const killedMs = Date.now();
+      // An election can be shorter than one append, so it is held back until records were acknowledged without a controller.
+      const others = controllers.filter((each) => each !== leader);
+      for (const { server } of others) server.freeze();
       await leader.server.kill();
+      const count = sent.length;
+      await eventually('records without a controller', 5_000, () => sent.length > count + 2 || undefined);
+      const resumedMs = Date.now();
+      for (const { server } of others) server.resume();
       const activeMs = await eventually('the next active controller', 10_000, () => {
-        const lines = controllers.filter((each) => each !== leader).flatMap((each) => each.logged(ACTIVE));
-        return lines.map(({ time }) => Date.parse(time)).find((atMs) => atMs >= killedMs);
+        const lines = others.flatMap((each) => each.logged(ACTIVE));
+        return lines.map(({ time }) => Date.parse(time)).find((atMs) => atMs >= resumedMs);
       });
-      failoverMs.push(activeMs - killedMs);
-      const during = sent.map(({ atMs }) => atMs).filter((atMs) => atMs >= killedMs && atMs <= activeMs);
-      stallMs.push(longestGap([killedMs, ...during, activeMs]));
+      failoverMs.push(activeMs - resumedMs);
+      const during = sent.map(({ atMs }) => atMs).filter((atMs) => atMs >= resumedMs && atMs <= activeMs);
+      stallMs.push(longestGap([resumedMs, ...during, activeMs]));
       expect((await admin.createTopic({ name: `after-${round}`, partitions: 4 })).partitionCount).to.equal(4);
       await leader.start();
     }
@@ -132,11 +138,10 @@ describe('three controllers and two separate brokers', function () {
     await Promise.all([producing, consuming]);
     await producer.close();
     await consumer.close();
-    process.stdout.write(`      ${figures('kill to next active controller', failoverMs)}\n`);
+    process.stdout.write(`      ${figures('election of the next active controller', failoverMs)}\n`);
     process.stdout.write(
       `      ${figures('longest pause between two acknowledged records meanwhile', stallMs)}\n`,
     );
-    for (const [round, stall] of stallMs.entries()) expect(stall).to.be.below(failoverMs[round]!);
     for (const partition of [0, 1]) {
       const isThere = (value: string): boolean => Number(value) % 2 === partition;
       expect(read.filter(isThere)).to.deep.equal(sent.map(({ value }) => value).filter(isThere));
