@@ -20,6 +20,6 @@ export function sizeOfParts(parts: readonly Uint8Array[]): number {
 }
 
 /** A view keeps its whole buffer in memory. If it is less than a quarter of a buffer above `SLAB_BYTES`, it should be copied before it is kept. */
-export function isSparseView({ length, buffer }: Uint8Array): boolean {
+export function isSparseView({ length, buffer }: Pick<Uint8Array, 'buffer' | 'length'>): boolean {
   return buffer.byteLength > Math.max(length * 4, SLAB_BYTES);
 }

@@ -1,7 +1,7 @@
 // Produce. The connection passes these requests to the same stream as gRPC producers.
 
 import { type BrokerContext, mayRepeatPartition } from '@tidemark/api';
-import { errorTable, SLAB_BYTES } from '@tidemark/core';
+import { errorTable } from '@tidemark/core';
 import type {
   ProduceAnswer,
   ProducePartitionOutput,
@@ -44,28 +44,12 @@ function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitio
   );
 }
 
-/** Batches keep their whole message in memory, but only they count against the limits. So they are copied if they are less than half of it. */
-function withoutPadding(
-  partitions: ProducePartitionOutput[],
-  messageBytes: number,
-): ProducePartitionOutput[] {
-  let batchBytes = 0;
-  for (const { batches } of partitions) batchBytes += batches.length;
-  if (messageBytes <= Math.max(2 * batchBytes, SLAB_BYTES)) return partitions;
-  return partitions.map((each) => ({ ...each, batches: new Uint8Array(each.batches) }));
-}
-
-/** `messageBytes`: the size of the encoded request. */
-export function produceRequest(
-  request: RequestOf<typeof produce>,
-  version: number,
-  messageBytes: number,
-): ProduceRequestOutput {
+export function produceRequest(request: RequestOf<typeof produce>, version: number): ProduceRequestOutput {
   return {
     // An unknown number is rejected with INVALID_REQUIRED_ACKS.
     acks: (ACKS.get(request.acks) ?? String(request.acks)) as ProduceRequestOutput['acks'],
     timeoutMs: Math.max(0, request.timeoutMs),
-    partitions: withoutPadding(partitionsOf(request), messageBytes),
+    partitions: partitionsOf(request),
     transactionalId: request.transactionalId ?? '',
     partitionsAdded: version < ADDS_PARTITIONS,
   };

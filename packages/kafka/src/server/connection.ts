@@ -296,9 +296,8 @@ export class Connection implements Received {
     else if (action === 'not-coordinator') {
       const refused = handler.refuse(request, WITHDRAWN, header.apiVersion);
       this.#answer(this.#busySlot(), handler, header, refused);
-    } else if (header.apiKey === PRODUCE) {
-      this.#produce(header, handler, request as ProduceMessage, message.length);
-    } else {
+    } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
+    else {
       // Handlers may keep the fields that are bytes. A fetch has none.
       if (header.apiKey !== fetch.key) unpoolBytes(message);
       this.#decodedBytes = Math.max(0, message.length - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR;
@@ -306,8 +305,8 @@ export class Connection implements Received {
     }
   }
 
-  #produce(header: Header, handler: Handler, request: ProduceMessage, messageBytes: number): void {
-    const converted = produceRequest(request, header.apiVersion, messageBytes);
+  #produce(header: Header, handler: Handler, request: ProduceMessage): void {
+    const converted = produceRequest(request, header.apiVersion);
     const slot = request.acks === 0 ? undefined : this.#slot();
     this.#producer ??= new ProducerStream(this.#options.context, this);
     this.#producer.receive(converted, (answer, taken) => {

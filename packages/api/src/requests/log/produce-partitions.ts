@@ -1,7 +1,7 @@
 // Validates and appends produce requests for both the unary call and the stream. Requests reach the replica manager synchronously, so that a
 // stream's requests are appended in the order in which they arrive.
 
-import { BufferLease, encodeUtf8, type Failure, failure, isFailure } from '@tidemark/core';
+import { BufferLease, encodeUtf8, failure, type Failure, isFailure, isSparseView } from '@tidemark/core';
 import {
   BatchBuilder,
   type RecordHeader,
@@ -185,15 +185,23 @@ function endWith(trace: RequestSpan, results: Promise<readonly ProduceAnswer[]>,
   );
 }
 
-/** Keeps the bytes of a borrowed request valid until the lease is released. */
-export function retainRecords({ partitions }: ProduceRequestOutput): BufferLease {
+/**
+ * Keeps the records of a borrowed request valid until the lease is released. Only their `sizeBytes` count against the limits, so they are replaced by
+ * copies if their message is mostly padding.
+ */
+export function retainRecords({ partitions }: ProduceRequestOutput, sizeBytes: number): BufferLease {
   const lease = new BufferLease();
-  for (const { batches, records } of partitions) {
-    lease.retain(batches);
-    for (const { key, value, headers } of records) {
-      if (key) lease.retain(key);
-      if (value) lease.retain(value);
-      for (const header of headers) if (header.value) lease.retain(header.value);
+  const keep = (bytes: Uint8Array): Uint8Array => {
+    if (isSparseView({ buffer: bytes.buffer, length: sizeBytes })) return new Uint8Array(bytes);
+    lease.retain(bytes);
+    return bytes;
+  };
+  for (const partition of partitions) {
+    partition.batches = keep(partition.batches);
+    for (const record of partition.records) {
+      if (record.key) record.key = keep(record.key);
+      if (record.value) record.value = keep(record.value);
+      for (const header of record.headers) if (header.value) header.value = keep(header.value);
     }
   }
   return lease;

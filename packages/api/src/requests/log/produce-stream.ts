@@ -99,7 +99,7 @@ class ProduceStream implements StreamHandler {
     const bytes = recordBytes(request);
     const traceParent = message.traceparent || this.#stream.traceParent;
     const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic, quota: this.#quota };
-    const lease = retainRecords(request);
+    const lease = retainRecords(request, bytes);
     const budget = this.#context.replicas.requestBudget;
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
