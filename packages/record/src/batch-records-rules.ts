@@ -40,6 +40,7 @@ export function recordsFault(
   if (refusal !== undefined)
     return invalid(`(${batch.compression}) could not be read by Kafka's clients: ${refusal}`);
   const plain = viewOf(inflated.bytes, 0, inflated.bytes.length);
+  batch.inflatedBytes = plain.length;
   if (batch.recordCount * MIN_RECORD_BYTES > plain.length) {
     return invalid(
       `has a record count of ${batch.recordCount} in ${plain.length} uncompressed bytes. A record has at least ${MIN_RECORD_BYTES} bytes.`,

@@ -50,6 +50,7 @@ export class BatchValidation {
   readonly #rules: ValidationRules;
   readonly #batches: ValidatedBatch[] = [];
   #at = 0;
+  #inflatedBytes = 0;
   #result: ValidatedBatches | RejectedBatches | undefined;
 
   constructor(input: Uint8Array, rules: ValidationRules) {
@@ -96,8 +97,18 @@ export class BatchValidation {
   finish(batch: ValidatedBatch, fault: BatchFault | undefined): void {
     this.#batches.push(batch);
     this.#at += batch.sizeBytes;
+    this.#inflatedBytes += batch.inflatedBytes ?? 0;
+    fault ??= this.#totalFault();
     if (fault !== undefined) this.#result = refuse(batch.at, fault);
     else if (this.#at === this.#bytes.length) this.#result = { ok: true, batches: this.#batches };
+  }
+
+  /** Limits the work for one partition of a request. Job IDs and scheduled records are processed on the event loop. */
+  #totalFault(): BatchFault | undefined {
+    const { maxInflatedBytes, origin } = this.#rules;
+    if (this.#inflatedBytes <= maxInflatedBytes || origin === 'replica') return undefined;
+    const text = `and those before it decompress to ${this.#inflatedBytes} bytes, more than max.inflated.batch.bytes = ${maxInflatedBytes}. Send fewer batches in a request.`;
+    return { error: 'MESSAGE_TOO_LARGE', text };
   }
 }
 

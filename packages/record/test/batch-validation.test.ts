@@ -517,3 +517,15 @@ describe('the headers of a record', () => {
     accepted(stored, { origin: 'replica' });
   });
 });
+
+describe('the compressed batches for one partition', () => {
+  it('share the limit for their decompressed size', () => {
+    const { codecs } = answering(Uint8Array.from(one));
+    const builder = new BatchBuilder({ capacityBytes: 128 });
+    builder.append(T0, null, null, []);
+    const batch = builder.build({ compression: 'lz4', codecs });
+    const limit = { codecs, maxInflatedBytes: 2 * one.length };
+    accepted(Buffer.concat([batch, batch]), limit);
+    refused(Buffer.concat([batch, batch, batch]), 'MESSAGE_TOO_LARGE', 'decompress to 21 bytes', limit);
+  });
+});

@@ -250,7 +250,7 @@ const logSpecs = {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum size of a record batch after decompression. Larger batches are rejected; stored batches stay readable. The default is lower if the node has little memory.',
+    doc: 'The maximum size of a record batch after decompression, and of all compressed batches that a request has for one partition. Larger batches are rejected; stored batches stay readable. The default is lower if the node has little memory.',
   }),
   'compression.type': oneOf(['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'], 'producer', {
     topicOverride: 'compression.type',
