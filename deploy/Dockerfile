@@ -8,7 +8,7 @@ ARG BASE=node:24-bookworm-slim
 FROM ${BASE} AS manifests
 WORKDIR /app
 COPY . .
-RUN find packages -type f ! -name package.json -delete && find packages -type d -empty -delete && rm -rf deploy tsconfig.json
+RUN find packages tools -type f ! -name package.json -delete && find packages tools -type d -empty -delete && rm -rf deploy tsconfig.json
 
 FROM ${BASE} AS build
 WORKDIR /app
@@ -16,7 +16,7 @@ COPY --from=manifests /app ./
 RUN --mount=type=cache,target=/root/.npm npm ci
 COPY . .
 RUN node node_modules/typescript-native/bin/tsc -b packages/cli \
- && rm -rf packages/tooling packages/bench packages/simulation node_modules \
+ && rm -rf tools node_modules \
  && find packages -type f ! -path '*/dist/*.js' ! -path '*/dist/*.js.map' ! -name package.json -delete \
  && find packages -type d -empty -delete \
  && chmod 755 packages/cli/dist/main.js
@@ -48,12 +48,12 @@ RUN ln -s /app/packages/cli/dist/main.js /usr/local/bin/tidemark \
 USER 1000:1000
 WORKDIR /var/lib/tidemark
 VOLUME /var/lib/tidemark
-# The environment variable of a setting is TIDEMARK_ and its name in capitals with "_" instead of ".". See docs/configuration.md.
+# The environment variable of a setting is TIDEMARK_ and its name in capitals with "_" instead of ".". See docs/reference/configuration.md.
 # The variables of the apache/kafka image work, too. KAFKA_LOG_DIR has the lowest precedence of all ways to set the directory, so it never
 # hides one that a variable or log.dirs in a mounted file names.
 ENV NODE_ENV=production \
     KAFKA_LOG_DIR=/var/lib/tidemark
-# Large buffers go back to the system when they are freed. See docs/operations.md, "Memory".
+# Large buffers go back to the system when they are freed. See docs/operations/operations.md, "Memory".
 ENV MALLOC_MMAP_THRESHOLD_=2097152 \
     MALLOC_TRIM_THRESHOLD_=33554432
 # 9290: clients, 9291: other nodes, 9292: metrics and health, 9092: Kafka clients, if `listeners` has KAFKA

@@ -11,7 +11,7 @@
 #   --profile scale    a fourth node, which is only a broker
 #
 # Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. Set up TLS, authentication and ACLs before you
-# open them to others. docs/security.md explains this for containers.
+# open them to others. docs/operations/security.md explains this for containers.
 name: tidemark
 
 x-node: &node
@@ -34,7 +34,7 @@ x-node: &node
 x-settings: &settings
   TIDEMARK_CLUSTER_ID: ${TIDEMARK_CLUSTER:-tidemark-compose}
   TIDEMARK_CONTROLLER_QUORUM_VOTERS: 1@node1:9291,2@node2:9291,3@node3:9291
-  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations.md, "Memory". A node logs a warning if its
+  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/operations.md, "Memory". A node logs a warning if its
   # limits are too high.
   NODE_OPTIONS: --max-old-space-size=${TIDEMARK_HEAP_MB:-320}
   TIDEMARK_SOCKET_REQUEST_MAX_BYTES: 16777216

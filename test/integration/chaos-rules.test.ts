@@ -8,16 +8,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { PeerLinks } from '@tidemark/launcher';
 import { HistoryChecker } from '@tidemark/simulation';
-import { AckWatch } from '../chaos/ack-watch.ts';
-import { FaultLog, type Strike } from '../chaos/fault-log.ts';
-import type { Fault, FaultContext } from '../chaos/faults.ts';
-import { PeerLinks } from '@tidemark/processes';
-import { RecordedHistory } from '../chaos/recorded-history.ts';
+import { AckWatch } from '../../tools/chaos/ack-watch.ts';
+import { FaultLog, type Strike } from '../../tools/chaos/fault-log.ts';
+import type { Fault, FaultContext } from '../../tools/chaos/faults.ts';
+import { RecordedHistory } from '../../tools/chaos/recorded-history.ts';
 import { eventually } from './cluster.ts';
 import { cleanEnvironment } from './start-server.ts';
 
-const MAIN = fileURLToPath(new URL('../chaos/main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../tools/chaos/main.ts', import.meta.url));
 
 describe('chaos test tools', function () {
   this.timeout(180_000);
@@ -109,7 +109,7 @@ describe('chaos test tools', function () {
 
   /** Runs `make chaos` with these arguments, from the built packages, which load faster. */
   function chaos(...args: readonly string[]): ReturnType<typeof spawn> {
-    return spawn(process.execPath, ['--import=./packages/tooling/register-typescript.js', MAIN, ...args], {
+    return spawn(process.execPath, ['--import=./tools/build/register-typescript.js', MAIN, ...args], {
       stdio: ['ignore', 'pipe', 'ignore'],
       env: { ...cleanEnvironment(), TMPDIR: folder },
     });

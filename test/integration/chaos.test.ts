@@ -5,9 +5,9 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { HistoryChecker } from '@tidemark/simulation';
-import { profileOf } from '../chaos/profile.ts';
-import { replay } from '../chaos/recorded-history.ts';
-import { runChaos } from '../chaos/run-chaos.ts';
+import { profileOf } from '../../tools/chaos/profile.ts';
+import { replay } from '../../tools/chaos/recorded-history.ts';
+import { runChaos } from '../../tools/chaos/run-chaos.ts';
 
 describe('chaos run', function () {
   this.timeout(180_000);

@@ -3,10 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { startBroker } from '@tidemark/broker';
-import type { RunningBroker } from '@tidemark/broker';
+import { startBroker, type RunningBroker } from '@tidemark/broker';
 import { Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
-import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/core';
+import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
 
 const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 

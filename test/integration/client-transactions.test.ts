@@ -1,11 +1,10 @@
 // A copy job with the client library: it reads, transforms, and writes the results together with its offsets, in transactions.
-import { expect } from 'chai';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
-import type { Transaction } from '@tidemark/client';
+import { expect } from 'chai';
+import { Admin, Consumer, Producer, stringDeserializer, type Transaction } from '@tidemark/client';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { ROOT } from './installed-project.ts';
 import { examplesIn } from './markdown-examples.ts';
@@ -127,8 +126,8 @@ describe('transactions of the client library', function () {
   });
 
   it('continue at once after a crash in the example of the documentation, which stops cleanly', async () => {
-    const page = await readFile(join(ROOT, 'docs/transactions.md'), 'utf8');
-    const example = examplesIn('docs/transactions.md', page)[0]!
+    const page = await readFile(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
+    const example = examplesIn('docs/guides/transactions.md', page)[0]!
       .code.replace("'localhost:9290'", JSON.stringify(cluster.brokers[0]))
       .replaceAll("'orders'", "'parcels'")
       .replaceAll("'invoices'", "'receipts'")

@@ -2,7 +2,7 @@
 // controller, and a broker returns after a crash with all acknowledged records.
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
-import { adminService, logService, quorumService } from '@tidemark/rpc';
+import { adminService, logService, quorumService } from '@tidemark/grpc';
 import { Cluster, eventually, figures, HASTY, type ClusterNode } from './cluster.ts';
 
 const ACTIVE = 'this node is the active controller';

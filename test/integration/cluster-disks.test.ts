@@ -1,8 +1,9 @@
 // Controllers that lose their disk, or return after the log entries that they need were deleted.
-import { expect } from 'chai';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { adminService, type DescribeQuorumResponseOutput } from '@tidemark/rpc';
+import { expect } from 'chai';
+import { adminService } from '@tidemark/grpc';
+import type { DescribeQuorumResponseOutput } from '@tidemark/messages';
 import { Cluster, eventually, HASTY } from './cluster.ts';
 
 const MIB = 1024 * 1024;

@@ -1,7 +1,7 @@
 // Three nodes, each both broker and controller, with default timeouts. The active controller is killed repeatedly, and frozen once, while
 // topics are created through all nodes. Every acknowledged topic must exist exactly once on all nodes.
 import { expect } from 'chai';
-import { adminService, clusterService, quorumService } from '@tidemark/rpc';
+import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import { Cluster, eventually, figures, type ClusterNode } from './cluster.ts';
 
 const KILLS = 10;

@@ -1,6 +1,6 @@
 // Typical tasks of a cluster operator: inspect it, send requests to any node, transfer the leadership, restart it node by node.
 import { expect } from 'chai';
-import { adminService, quorumService } from '@tidemark/rpc';
+import { adminService, quorumService } from '@tidemark/grpc';
 import { Cluster, eventually, figures, HASTY } from './cluster.ts';
 
 const ACTIVE = 'this node is the active controller';

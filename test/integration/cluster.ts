@@ -6,15 +6,12 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { Admin } from '@tidemark/client';
-import { freePorts, type LogLine } from '@tidemark/processes';
-import {
-  Channel,
-  clusterService,
-  quorumService,
-  type CallDefinition,
-  type DescribeClusterResponseOutput as DescribedCluster,
-  type DescribeQuorumResponseOutput as DescribedQuorum,
-} from '@tidemark/rpc';
+import { Channel, clusterService, quorumService, type CallDefinition } from '@tidemark/grpc';
+import { freePorts, type LogLine } from '@tidemark/launcher';
+import type {
+  DescribeClusterResponseOutput as DescribedCluster,
+  DescribeQuorumResponseOutput as DescribedQuorum,
+} from '@tidemark/messages';
 import { runCommand, ServerProcess, type CommandResult } from './start-server.ts';
 
 export type Roles = 'broker,controller' | 'controller' | 'broker';

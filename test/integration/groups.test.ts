@@ -2,7 +2,7 @@
 // broker and their committed offsets.
 import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
-import { groupService } from '@tidemark/rpc';
+import { groupService } from '@tidemark/grpc';
 import { committed, StoryMember, type Call } from '../../packages/broker/test/group-story.ts';
 import { Cluster, eventually, HASTY, type ClusterNode } from './cluster.ts';
 

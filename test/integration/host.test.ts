@@ -1,12 +1,12 @@
 // `tidemark server` with `host.brokers`, as real processes: a single node grows into a host, which supervises its brokers.
-import { freePorts } from '@tidemark/processes';
-import { expect } from 'chai';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
+import { expect } from 'chai';
+import { freePorts } from '@tidemark/launcher';
 import { HASTY } from './cluster.ts';
 import { runInProcess, ServerProcess, startCommand, type RunningCommand } from './start-server.ts';
 

@@ -1,12 +1,12 @@
 // Runs every attack briefly against the same broker. `make hostile` runs them for longer. The limits are generous, because the machine may
 // be busy. The broker must stay up and keep serving requests.
 import { expect } from 'chai';
-import { attacks } from '../hostile/attacks.ts';
-import { HEADER, HostileRun, line } from '../hostile/run-hostile.ts';
+import { attacks } from '../../tools/chaos/hostile/attacks.ts';
+import { HEADER, HostileRun, line } from '../../tools/chaos/hostile/run-hostile.ts';
 
 const ATTACK_MS = 400;
 const MAX_P99_MS = 8_000;
-/** As in the compose files: docs/operations.md, "Memory". */
+/** As in the compose files: docs/operations/operations.md, "Memory". */
 const SMALL = {
   'socket.request.max.bytes': '16777216',
   'queued.max.request.bytes': '33554432',
@@ -15,14 +15,14 @@ const SMALL = {
   'max.inflated.batch.bytes': '33554432',
   'log.tail.bytes': '33554432',
 };
-/** As in the image: docs/operations.md, "Memory". */
+/** As in the image: docs/operations/operations.md, "Memory". */
 const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** Old objects. Small enough that objects created by attackers would fill it. */
 const HEAP_MB = 96;
 /** Three semi-spaces of 16 MiB, which `--max-old-space-size` does not include. */
 const YOUNG_HEAP_MB = 48;
 /**
- * The heap, the process, and the buffers that clients can fill (docs/operations.md, "Memory"): the log tail, three times the requests,
+ * The heap, the process, and the buffers that clients can fill (docs/operations/operations.md, "Memory"): the log tail, three times the requests,
  * twice the responses, twice an uncompressed batch, and pages of metrics.
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { cleanEnvironment } from '@tidemark/processes';
+import { cleanEnvironment } from '@tidemark/launcher';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const run = promisify(execFile);
@@ -41,7 +41,7 @@ export class InstalledProject {
   async #install(extra: readonly string[]): Promise<void> {
     const { folder } = this;
     const tarballs = join(folder, 'tarballs');
-    await run(process.execPath, [join(ROOT, 'packages/tooling/pack.js'), tarballs], { cwd: ROOT });
+    await run(process.execPath, [join(ROOT, 'tools/build/pack.js'), tarballs], { cwd: ROOT });
     const published = join(tarballs, 'packages');
     const manifests = ['tidemark', '@tidemark/client', '@tidemark/testing'].map(async (name) => {
       const text = await readFile(join(published, name, 'package.json'), 'utf8');

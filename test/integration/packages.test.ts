@@ -1,10 +1,10 @@
 // Tests the published packages as installed by users, and all examples of the READMEs.
-import { ServerProcess } from '@tidemark/processes';
-import { expect } from 'chai';
 import { readdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { expect } from 'chai';
+import { ServerProcess } from '@tidemark/launcher';
 import { InstalledProject, ROOT } from './installed-project.ts';
 import { examplesIn, type Example } from './markdown-examples.ts';
 

@@ -4,19 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { pino } from 'pino';
-import type { NodeId } from '@tidemark/core';
-import type { PeerEndpoint } from '@tidemark/raft';
-import { healthHandlers, HealthRegistry, healthService } from '@tidemark/rpc';
-import { PeerDirectory } from '@tidemark/runtime';
+import type { NodeId, PeerEndpoint } from '@tidemark/core';
+import { healthHandlers, HealthRegistry, healthService } from '@tidemark/grpc';
+import { PeerDirectory } from '@tidemark/quorum';
 import { Listeners } from '../../packages/broker/src/listeners/listeners.ts';
 import { Readiness } from '../../packages/broker/src/listeners/readiness.ts';
 import { SecurityMetrics } from '../../packages/broker/src/metrics/security-metrics.ts';
 import { PeerCalls } from '../../packages/broker/src/network/peer-calls.ts';
 import { openPeerNetwork } from '../../packages/broker/src/network/peer-network.ts';
-import type { TcpNetwork } from '../../packages/broker/src/network/tcp-network.ts';
 import { NodeClock } from '../../packages/broker/src/process/node-clock.ts';
 import { testConfig } from '../../packages/broker/test/harness.ts';
-import { sendUntilHeard, until } from '../../packages/broker/test/peer-story.ts';
+import type { TcpNetwork } from '../../packages/net/src/peer/tcp-network.ts';
+import { sendUntilHeard, until } from '../../packages/net/test/peer-story.ts';
 import { Authority, type Identity } from './certificates.ts';
 
 interface Node {

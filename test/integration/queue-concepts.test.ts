@@ -1,9 +1,9 @@
-// Runs all examples of docs/queue-concepts.md in order, and compares their standard output with the page.
-import { expect } from 'chai';
+// Runs all examples of docs/guides/queue-concepts.md in order, and compares their standard output with the page.
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { expect } from 'chai';
 import { ROOT } from './installed-project.ts';
 import { cleanEnvironment, CLI, startServer, type ServerProcess } from './start-server.ts';
 
@@ -11,7 +11,7 @@ import { cleanEnvironment, CLI, startServer, type ServerProcess } from './start-
 const EXAMPLE =
   /^\$ (?<command>.*)\n(?<shown>(?:(?!\$ |```).*\n)*)|^```js\n(?<program>[^]*?)^```\n(?:\n```text\n(?<printed>[^]*?)^```)?/gm;
 
-describe('docs/queue-concepts.md', function () {
+describe('docs/guides/queue-concepts.md', function () {
   this.timeout(300_000);
   let server: ServerProcess;
 
@@ -21,7 +21,7 @@ describe('docs/queue-concepts.md', function () {
   after(() => server.dispose());
 
   it('has a working example for each concept', async () => {
-    const page = await readFile(join(ROOT, 'docs/queue-concepts.md'), 'utf8');
+    const page = await readFile(join(ROOT, 'docs/guides/queue-concepts.md'), 'utf8');
     const [table = '', ...sections] = page.split(/^## /m);
     const concepts = [...table.matchAll(/^\| \[(.+?)\]/gm)].map(([, name]) => name);
     expect(sections.map((section) => section.split('\n', 1)[0])).to.deep.equal(concepts);

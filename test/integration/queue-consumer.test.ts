@@ -1,7 +1,7 @@
 // Queue consumers of the client library with a real broker. Locks are short, so that tests can wait for them.
 import { expect } from 'chai';
 import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Job } from '@tidemark/client';
-import { groupService } from '@tidemark/rpc';
+import { groupService } from '@tidemark/grpc';
 import { TestBroker } from '../../packages/broker/test/harness.ts';
 
 const LOCK_MS = 1_000;

@@ -1,14 +1,14 @@
 // A client of RecordService for tests: a plain grpc-js client, as third-party clients are.
 import type { Client } from '@grpc/grpc-js';
-import {
-  recordService,
-  type ConsumeAcknowledge,
-  type ConsumeRecordsRequest,
-  type ConsumeRecordsResponseOutput,
-  type ProduceRecordsRequest,
-  type ProduceRecordsResponseOutput,
-  type ReceivedRecordOutput,
-} from '@tidemark/rpc';
+import { recordService } from '@tidemark/grpc';
+import type {
+  ConsumeAcknowledge,
+  ConsumeRecordsRequest,
+  ConsumeRecordsResponseOutput,
+  ProduceRecordsRequest,
+  ProduceRecordsResponseOutput,
+  ReceivedRecordOutput,
+} from '@tidemark/messages';
 import { TestStream } from '../../packages/broker/test/harness.ts';
 
 type ProduceStream = TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>;

@@ -2,13 +2,14 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect } from 'chai';
 import type { Client } from '@grpc/grpc-js';
-import { adminService, groupService, type ConsumeJoin, type ConsumeRecordsRequest } from '@tidemark/rpc';
+import { expect } from 'chai';
+import { adminService, groupService } from '@tidemark/grpc';
+import type { ConsumeJoin, ConsumeRecordsRequest } from '@tidemark/messages';
+import { SecuredBroker, type Binding } from '../../packages/broker/test/security-harness.ts';
 import { examples, isAvailable, processed } from '../clients/examples.ts';
 import { eventually } from './cluster.ts';
 import { Member, producing, valuesOf } from './record-client.ts';
-import { SecuredBroker, type Binding } from '../../packages/broker/test/security-harness.ts';
 
 const SETTINGS = {
   listeners: 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0',
@@ -291,7 +292,7 @@ describe('RecordService', function () {
     const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
     for (const example of ['python/orders.py', 'go/main.go', 'java/Orders.java']) {
       const text = read(`examples/${example}`);
-      expect(read('docs/clients.md')).to.contain(text);
+      expect(read('docs/guides/clients.md')).to.contain(text);
       expect(text.split('\n').length, 'lines').to.be.at.most(40);
     }
   });

@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { startCluster, type TestCluster } from '@tidemark/testing';
-import { expect } from 'chai';
 import { eventually } from './cluster.ts';
 
 const SHOP = fileURLToPath(new URL('../../examples/shop/shop.ts', import.meta.url));
-const LOADER = new URL('../../packages/tooling/register-typescript.js', import.meta.url).href;
+const LOADER = new URL('../../tools/build/register-typescript.js', import.meta.url).href;
 const WAIT_MS = 180_000;
 /** Killed workers are replaced sooner than by default. */
 const SETTINGS = {

@@ -1,6 +1,5 @@
 // Starts real processes for integration tests: `tidemark server` with its own directory on free ports, and `tidemark` commands. Tests use
 // the build in `packages/cli/dist`.
-import { cleanEnvironment, ServerProcess as Server } from '@tidemark/processes';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,6 +7,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { cleanEnvironment, ServerProcess as Server } from '@tidemark/launcher';
 
 export { cleanEnvironment };
 

@@ -1,14 +1,14 @@
-// Runs all commands of docs/tasks.md in order. UPDATE_TASKS=1 writes their output to the page.
-import { expect } from 'chai';
+// Runs all commands of docs/operations/tasks.md in order. UPDATE_TASKS=1 writes their output to the page.
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { Cluster, HASTY } from './cluster.ts';
 import { ROOT } from './installed-project.ts';
 import { CLI } from './start-server.ts';
 
-const PAGE = join(ROOT, 'docs/tasks.md');
+const PAGE = join(ROOT, 'docs/operations/tasks.md');
 const BLOCK = /^```console\n\$ (.*)\n([^]*?)^```$/gm;
 const TASKS = 20;
 
@@ -17,7 +17,7 @@ const ORDERS = Array.from({ length: 30 }, (_, at) => {
   return `${customer}\t${JSON.stringify({ customer, total: 10 + 5 * at })}\n`;
 }).join('');
 
-describe('docs/tasks.md', function () {
+describe('docs/operations/tasks.md', function () {
   this.timeout(300_000);
   let cluster: Cluster;
   let folder: string;

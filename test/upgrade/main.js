@@ -8,9 +8,9 @@ import { pathToFileURL } from 'node:url';
 import { freePorts } from '@tidemark/cli';
 import { Admin } from '@tidemark/client';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { DemoNode } from '../../deploy/demo/server.js';
-import { Load, readAll, requireKept } from '../../deploy/test-compose/load.js';
-import { pause, run, say, step, until } from '../../deploy/test-compose/steps.js';
+import { DemoNode } from '../../examples/demo/server.js';
+import { Load, readAll, requireKept } from '../deploy/compose/load.js';
+import { pause, run, say, step, until } from '../deploy/compose/steps.js';
 import { FeatureLoad } from './feature-load.js';
 import { commandOf, previousBuild, REPOSITORY } from './previous-build.js';
 

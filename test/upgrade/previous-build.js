@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { run } from '../../deploy/test-compose/steps.js';
+import { run } from '../deploy/compose/steps.js';
 
 export const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
 

@@ -1,20 +1,12 @@
 // What request handlers know of their node: its running parts, and the ports through which they log and measure. Handlers use no
 // module-level state. The protocol adapters add a listener name for each listener.
 
-import type { BrokerConfig, BrokerId, Clock } from '@tidemark/core';
-import type { Codecs } from '@tidemark/record';
+import type { BrokerConfig } from '@tidemark/config';
 import type {
-  DiskStatus,
   GroupCoordinator,
   HangingTransactions,
-  JobParts,
   JobIds,
-  MetadataNode,
-  InternalProducer,
   InternalTopic,
-  ProducerIds,
-  RecordSearch,
-  ReplicaManager,
   ScheduleCoordinator,
   ScheduleForwarder,
   Schedules,
@@ -23,12 +15,17 @@ import type {
   ShareStates,
   TransactionCoordinator,
   CoordinatorGate,
-} from '@tidemark/runtime';
+} from '@tidemark/coordinators';
+import type { BrokerId, Clock } from '@tidemark/core';
+import type { DiskStatus, JobParts } from '@tidemark/node';
+import type { MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { Codecs } from '@tidemark/record';
+import type { InternalProducer, RecordSearch, ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { Log, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
+import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchReaders } from './requests/log/fetch-readers.ts';
 import type { TrafficMeter } from './traffic/traffic-meter.ts';
-import type { ClientQuotas } from './quotas/client-quotas.ts';
 
 /** The context of a node in any role. */
 export interface NodeContext {

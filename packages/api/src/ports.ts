@@ -1,6 +1,6 @@
 // The ports through which requests log, measure and trace.
 
-import type { ProduceTrace } from '@tidemark/runtime';
+import type { ProduceTrace } from '@tidemark/replica';
 
 /** A structured log. */
 export interface Log {

@@ -1,6 +1,6 @@
-import type { PartitionAddress } from '@tidemark/runtime';
 import { expect } from 'chai';
 import { failure, isFailure, topicIdFromBytes } from '@tidemark/core';
+import type { PartitionAddress } from '@tidemark/replica';
 import {
   answerPartitions,
   checkAddress,

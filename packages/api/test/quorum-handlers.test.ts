@@ -1,7 +1,6 @@
 import { expect } from 'chai';
-import { failure } from '@tidemark/core';
-import type { TidemarkError } from '@tidemark/core';
-import { adminService, clusterService, quorumService } from '@tidemark/rpc';
+import { failure, type TidemarkError } from '@tidemark/core';
+import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import {
   openToAll,
   requests,

@@ -1,10 +1,17 @@
 // A small simulated cluster for handler tests: a metadata image built from records, and a quorum node that returns what the test defines
 // and records the calls.
 
+import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import {
-  brokerConfigs,
+  ImageBuilder,
+  MetadataImage,
+  type ControllerCommand,
+  type LeaderId,
+  type MetadataRecord,
+  type ResponseTo,
+} from '@tidemark/controller';
+import {
   failure,
-  resolveConfig,
   topicIdFromBytes,
   type BrokerEpoch,
   type BrokerId,
@@ -17,15 +24,8 @@ import {
   type Term,
   type TopicName,
 } from '@tidemark/core';
-import {
-  ImageBuilder,
-  MetadataImage,
-  type ControllerCommand,
-  type LeaderId,
-  type MetadataRecord,
-  type ResponseTo,
-} from '@tidemark/controller';
 import type { ReplicaKey, Voter } from '@tidemark/raft';
+import { SimClock } from '@tidemark/simulation';
 import type {
   ClusterMetadataNode,
   QuorumContext,
@@ -33,7 +33,6 @@ import type {
   ReplicaProgress,
   VoterChange,
 } from '../src/requests/quorum/quorum-context.ts';
-import { SimClock } from '@tidemark/simulation';
 
 /** The directory id of a node's `nth` disk. */
 export const directory = (nodeId: number, nth = 0): string =>

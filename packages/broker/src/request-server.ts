@@ -2,9 +2,6 @@
 // listeners. The simulator serves it on a simulated network, so that simulations run the same handlers.
 
 import { setMaxListeners } from 'node:events';
-import { StreamSlots, type GatewayContext } from '@tidemark/gateway';
-import type { HealthRegistry } from '@tidemark/rpc';
-import { VERSION } from '@tidemark/core';
 import {
   ClientQuotas,
   FetchReaders,
@@ -16,13 +13,17 @@ import {
   TrafficMeter,
   type OnDenied,
 } from '@tidemark/api';
-import { canonicalAddress } from './security/canonical-address.ts';
+import { VERSION } from '@tidemark/core';
+import { StreamSlots, type GatewayContext } from '@tidemark/gateway';
+import type { HealthRegistry } from '@tidemark/grpc';
+import type { OpenBroker, OpenNode } from '@tidemark/node';
+import { RecordSearch } from '@tidemark/replica';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
-import { RecordSearch, type OpenBroker, type OpenNode } from '@tidemark/runtime';
+import { clientServices } from './grpc/services.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
+import { canonicalAddress } from './security/canonical-address.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
 import type { TokenVerifier } from './security/token-verifier.ts';
-import { clientServices } from './grpc/services.ts';
 
 /** The parts of a node that request handlers need. */
 export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'codecs' | 'metadata'> {

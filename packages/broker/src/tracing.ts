@@ -1,9 +1,10 @@
-// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer (docs/operations.md, Traces).
+// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer (docs/operations/operations.md, Traces).
 // Without one, the cost is tens of nanoseconds per request. There is no cost per record.
 //
 // Tracing never reads records. The parent span comes from the `traceparent` gRPC metadata, or from the message on long-lived streams.
 // Malformed values are ignored.
 
+import type { Metadata } from '@grpc/grpc-js';
 import {
   ROOT_CONTEXT,
   SpanKind,
@@ -15,7 +16,6 @@ import {
   type Tracer,
   type TracerProvider,
 } from '@opentelemetry/api';
-import type { Metadata } from '@grpc/grpc-js';
 import {
   parseTraceParent,
   TRACE_PARENT,
@@ -24,7 +24,7 @@ import {
   type BrokerId,
   type Clock,
 } from '@tidemark/core';
-import type { PartitionAddress, ProduceStage, ProduceTrace, ReplicaObserver } from '@tidemark/runtime';
+import type { PartitionAddress, ProduceStage, ProduceTrace, ReplicaObserver } from '@tidemark/replica';
 
 /** Maximum number of partitions with their own spans in one request, to keep traces readable. */
 const MAX_TRACED_PARTITIONS = 16;

@@ -1,10 +1,6 @@
 import { expect } from 'chai';
-import {
-  adminService,
-  clusterService,
-  type ConfigResource,
-  type WatchMetadataResponseOutput,
-} from '@tidemark/rpc';
+import { adminService, clusterService } from '@tidemark/grpc';
+import type { ConfigResource, WatchMetadataResponseOutput } from '@tidemark/messages';
 import { batchOf, TestBroker, TestStream } from './harness.ts';
 
 const topic = (name: string): ConfigResource => ({ type: 'CONFIG_RESOURCE_TYPE_TOPIC', name });

@@ -1,15 +1,8 @@
 import { connect as connectHttp2 } from 'node:http2';
-import { expect } from 'chai';
 import { status, type ServiceError } from '@grpc/grpc-js';
-import {
-  authService,
-  clusterService,
-  healthService,
-  logService,
-  ScramClient,
-  scramKeysOf,
-  securityService,
-} from '@tidemark/rpc';
+import { expect } from 'chai';
+import { authService, clusterService, healthService, logService, securityService } from '@tidemark/grpc';
+import { ScramClient, scramKeysOf } from '@tidemark/net';
 import { batchOf } from './harness.ts';
 import { SecuredBroker, type TestCaller } from './security-harness.ts';
 

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { groupService } from '@tidemark/rpc';
-import { StoryMember, type Call } from './group-story.ts';
-import { batchOf, TestBroker, testConfig } from './harness.ts';
 import type { BrokerContext } from '@tidemark/api';
+import { groupService } from '@tidemark/grpc';
 import { writeConsumerGroupMetrics } from '../src/metrics/consumer-group-metrics.ts';
 import { Exposition } from '../src/metrics/exposition.ts';
+import { StoryMember, type Call } from './group-story.ts';
+import { batchOf, TestBroker, testConfig } from './harness.ts';
 
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '2' };
 

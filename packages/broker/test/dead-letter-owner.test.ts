@@ -1,7 +1,7 @@
-// The authorizer and the quotas of a broker apply to its dead letters. `packages/runtime/test/dead-letters.test.ts` tests the rest.
+// The authorizer and the quotas of a broker apply to its dead letters. `packages/coordinators/test/dead-letters.test.ts` tests the rest.
 
 import { expect } from 'chai';
-import { adminService, groupService, logService, securityService } from '@tidemark/rpc';
+import { adminService, groupService, logService, securityService } from '@tidemark/grpc';
 import { batchOf, eventually } from './harness.ts';
 import { SecuredBroker, type Binding } from './security-harness.ts';
 

@@ -1,5 +1,6 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Client, credentials, status, type ServiceDefinition, type ServiceError } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import {
   adminService,
   authService,
@@ -11,8 +12,7 @@ import {
   recordService,
   reflectionService,
   securityService,
-} from '@tidemark/rpc';
-import { expect } from 'chai';
+} from '@tidemark/grpc';
 import { batchOf, TestBroker } from './harness.ts';
 import { RandomRequest, requestTypeOf } from './random-request.ts';
 

@@ -1,18 +1,18 @@
 // A consumer group member that sends raw requests, like a client library. Works over any way to call a broker.
 
+import type { MethodDefinition } from '@grpc/grpc-js';
 import type { PartitionIndex } from '@tidemark/core';
 import { encodeAssignment, encodeSubscription } from '@tidemark/group';
-import {
-  groupService,
-  type CommitOffsetsResponseOutput,
-  type HeartbeatResponseOutput,
-  type JoinGroupRequest,
-  type JoinGroupResponseOutput,
-  type MemberAssignment,
-  type OffsetToCommit,
-  type SyncGroupResponseOutput,
-} from '@tidemark/rpc';
-import type { MethodDefinition } from '@grpc/grpc-js';
+import { groupService } from '@tidemark/grpc';
+import type {
+  CommitOffsetsResponseOutput,
+  HeartbeatResponseOutput,
+  JoinGroupRequest,
+  JoinGroupResponseOutput,
+  MemberAssignment,
+  OffsetToCommit,
+  SyncGroupResponseOutput,
+} from '@tidemark/messages';
 
 type Method<I, O> = Pick<MethodDefinition<I, O>, 'path' | 'requestSerialize' | 'responseDeserialize'>;
 export type Call = <I, O>(method: Method<I, O>, request: I) => Promise<O>;

@@ -1,13 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import {
-  adminService,
-  clusterService,
-  groupService,
-  logService,
-  type JoinGroupResponseOutput,
-  type SyncGroupResponseOutput,
-} from '@tidemark/rpc';
+import { adminService, clusterService, groupService, logService } from '@tidemark/grpc';
+import type { JoinGroupResponseOutput, SyncGroupResponseOutput } from '@tidemark/messages';
 import { committed, StoryMember, type Call } from './group-story.ts';
 import { batchOf, TestBroker } from './harness.ts';
 

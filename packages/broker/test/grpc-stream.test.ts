@@ -1,16 +1,10 @@
 import { EventEmitter, once } from 'node:events';
-import { expect } from 'chai';
 import { Metadata } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import { BufferPool } from '@tidemark/core';
+import { Channel, defaultGrpcLimits, GrpcListener, logService, serverLogService } from '@tidemark/grpc';
 import type { ProduceStreamRequestOutput } from '@tidemark/messages';
-import {
-  Channel,
-  defaultGrpcLimits,
-  GrpcListener,
-  logService,
-  ReceiveMemory,
-  serverLogService,
-} from '@tidemark/rpc';
+import { ReceiveMemory } from '@tidemark/net';
 import { GrpcStream, type StreamCall } from '../src/grpc/grpc-stream.ts';
 
 /** A call that completes a write only when the test says so. */

@@ -5,26 +5,26 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, credentials, type ClientReadableStream, type MethodDefinition } from '@grpc/grpc-js';
 import type { Tracer } from '@opentelemetry/api';
-import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig, type Disk } from '@tidemark/core';
-import { BatchBuilder, type BuildOptions } from '@tidemark/record';
-import {
-  adminService,
-  logService,
-  type CreateTopicResultOutput,
-  type FetchPartitionResultOutput,
-  type FetchRequest,
-  type FetchStreamRequest,
-  type FetchStreamResponseOutput,
-  type ProducePartition,
-  type ProducePartitionResultOutput,
-  type ProduceRequest,
-  type ProduceStreamRequest,
-  type ProduceStreamResponseOutput,
-  type ShareStreamRequest,
-  type ShareStreamResponseOutput,
-} from '@tidemark/rpc';
-import { startBroker, type RunningBroker } from '@tidemark/broker';
 import { pino } from 'pino';
+import { startBroker, type RunningBroker } from '@tidemark/broker';
+import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
+import type { Disk } from '@tidemark/core';
+import { adminService, logService } from '@tidemark/grpc';
+import type {
+  CreateTopicResultOutput,
+  FetchPartitionResultOutput,
+  FetchRequest,
+  FetchStreamRequest,
+  FetchStreamResponseOutput,
+  ProducePartition,
+  ProducePartitionResultOutput,
+  ProduceRequest,
+  ProduceStreamRequest,
+  ProduceStreamResponseOutput,
+  ShareStreamRequest,
+  ShareStreamResponseOutput,
+} from '@tidemark/messages';
+import { BatchBuilder, type BuildOptions } from '@tidemark/record';
 
 export const silent = pino({ level: 'silent' });
 

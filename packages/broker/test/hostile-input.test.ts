@@ -1,10 +1,10 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { expect } from 'chai';
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
-import { adminService, clusterService, logService } from '@tidemark/rpc';
+import { adminService, clusterService, logService } from '@tidemark/grpc';
 import { batchOf, TestBroker } from './harness.ts';
 
 const MIB = 1024 * 1024;

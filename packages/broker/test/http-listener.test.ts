@@ -3,7 +3,7 @@ import { Agent, get, type IncomingMessage } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { HealthRegistry } from '@tidemark/rpc';
+import { HealthRegistry } from '@tidemark/grpc';
 import { HttpListener } from '../src/listeners/http-listener.ts';
 import { Readiness } from '../src/listeners/readiness.ts';
 

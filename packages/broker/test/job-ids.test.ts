@@ -1,7 +1,7 @@
-// Job IDs with ACLs and limits. `packages/simulation/test/clients/job-ids.test.ts` tests the rest.
+// Job IDs with ACLs and limits. `tools/simulation/test/clients/job-ids.test.ts` tests the rest.
 
 import { expect } from 'chai';
-import { logService } from '@tidemark/rpc';
+import { logService } from '@tidemark/grpc';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const SETTINGS = { 'share.coordinator.state.topic.num.partitions': '1', 'job.ids.max.bytes': '100000' };

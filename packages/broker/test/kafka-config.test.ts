@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { startBroker, type RunningBroker } from '@tidemark/broker';
-import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/core';
-import { adminService } from '@tidemark/rpc';
+import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
+import { adminService } from '@tidemark/grpc';
 import { TestBroker } from './harness.ts';
 
 describe('a cluster with the variables of Kafka’s image', () => {

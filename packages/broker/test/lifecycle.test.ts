@@ -2,11 +2,11 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'chai';
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { DiskError, type Disk } from '@tidemark/core';
+import { expect } from 'chai';
 import { NodeDisk, startBroker, StartupError } from '@tidemark/broker';
-import { healthService, logService } from '@tidemark/rpc';
+import { DiskError, type Disk } from '@tidemark/core';
+import { healthService, logService } from '@tidemark/grpc';
 import { batchOf, silent, temporaryFolder, testConfig, TestBroker } from './harness.ts';
 
 const refusalOf = async (

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { DiskError } from '@tidemark/core';
-import { nodeClock } from '@tidemark/rpc';
+import { nodeClock } from '@tidemark/grpc';
 import { clockConformance, diskConformance, prngConformance } from '@tidemark/simulation';
-import { NodeClock } from '../src/process/node-clock.ts';
 import { diskError } from '../src/disk/node-disk-errors.ts';
 import { NodeDisk } from '../src/disk/node-disk.ts';
+import { NodeClock } from '../src/process/node-clock.ts';
 import { NodePrng } from '../src/process/node-prng.ts';
 
 async function inFolder(work: (folder: string) => Promise<void>): Promise<void> {

@@ -9,7 +9,7 @@ import {
   type ScramCredential,
 } from '@tidemark/controller';
 import { scramMechanisms, type Clock, type ScramMechanism } from '@tidemark/core';
-import { parseClientFirst, ScramClient, scramKeysOf } from '@tidemark/rpc';
+import { parseClientFirst, ScramClient, scramKeysOf } from '@tidemark/net';
 import { AuthenticationLimit } from '../src/security/authentication-limit.ts';
 import { ScramExchanges } from '../src/security/scram-exchanges.ts';
 import { TokenSessions } from '../src/security/token-sessions.ts';

@@ -1,10 +1,10 @@
 // Followers must be able to receive every message that a leader can create, regardless of the limits for client requests.
 
 import { expect } from 'chai';
+import { ThreeNodes } from '../../net/test/peer-story.ts';
 import { receiveMemories } from '../src/listeners/listeners.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from '../src/network/peer-limits.ts';
 import { testConfig } from './harness.ts';
-import { ThreeNodes } from './peer-story.ts';
 
 const MIB = 1024 * 1024;
 

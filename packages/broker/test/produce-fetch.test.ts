@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
+import { logService } from '@tidemark/grpc';
 import { BatchBuilder, batchBaseOffset, batchLeaderEpoch, RecordCursor } from '@tidemark/record';
-import { logService } from '@tidemark/rpc';
 import { batchOf, TestBroker } from './harness.ts';
 
 /** Maximum size of the decoded records in one response, in bytes. */
@@ -294,7 +294,7 @@ describe('a long poll', () => {
   });
 
   it('returns an error when the topic is deleted', async () => {
-    const { adminService } = await import('@tidemark/rpc');
+    const { adminService } = await import('@tidemark/grpc');
     const waiting = broker.fetch({ topic: 't', partition: 1 }, { maxWaitMs: 60_000, minBytes: 1 });
     await broker.call(adminService.DeleteTopics, { topics: [{ name: 't' }] });
     expect((await waiting).error?.name).to.equal('UNKNOWN_TOPIC_OR_PARTITION');

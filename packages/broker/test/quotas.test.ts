@@ -1,14 +1,7 @@
 import { on } from 'node:events';
 import { expect } from 'chai';
-import {
-  adminService,
-  clusterService,
-  logService,
-  securityService,
-  CLIENT_ID_HEADER,
-  THROTTLE_CORRELATION_ID,
-  type ProduceStreamResponseOutput,
-} from '@tidemark/rpc';
+import { adminService, clusterService, logService, securityService, CLIENT_ID_HEADER } from '@tidemark/grpc';
+import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tidemark/messages';
 import { batchOf, TestBroker } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 

@@ -2,7 +2,7 @@
 // so that they pass the first checks. Some have mutated bytes. The same seed produces the same requests.
 
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
-import { descriptorSet } from '@tidemark/rpc';
+import { descriptorSet } from '@tidemark/grpc';
 
 /** The parts of a field descriptor that are used here. */
 interface Field {

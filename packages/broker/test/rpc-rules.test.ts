@@ -2,8 +2,8 @@
 // entry in this table fails here.
 
 import { once } from 'node:events';
-import { expect } from 'chai';
 import { status, type ServiceError } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import {
   adminService,
   authService,
@@ -18,8 +18,8 @@ import {
   securityService,
   transactionService,
   type CallDefinition,
-  type ShareStreamResponseOutput,
-} from '@tidemark/rpc';
+} from '@tidemark/grpc';
+import type { ShareStreamResponseOutput } from '@tidemark/messages';
 import { batchOf, eventually } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 

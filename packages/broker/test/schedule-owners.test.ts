@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
+import { logService, scheduleService, securityService } from '@tidemark/grpc';
 import { BatchBuilder, DELAY_HEADER } from '@tidemark/record';
-import { logService, scheduleService, securityService } from '@tidemark/rpc';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';

@@ -1,11 +1,11 @@
 // A broker with a SASL listener, an authorizer and clients for several users. Each call carries a token like that of a real client. A
 // second listener without authentication, whose clients are ANONYMOUS, is for the test's own administration.
 
-import type { Metadata } from '@grpc/grpc-js';
-import { Client, credentials, InterceptingCall, type Interceptor } from '@grpc/grpc-js';
-import { type AclBinding } from '@tidemark/controller';
+import { type Metadata, Client, credentials, InterceptingCall, type Interceptor } from '@grpc/grpc-js';
+import type { AclBinding } from '@tidemark/controller';
 import type { ScramMechanism } from '@tidemark/core';
-import { authService, ScramClient, scramKeysOf, securityService, type CallDefinition } from '@tidemark/rpc';
+import { authService, securityService, type CallDefinition } from '@tidemark/grpc';
+import { ScramClient, scramKeysOf } from '@tidemark/net';
 import { TestBroker } from './harness.ts';
 
 const LISTENERS = 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,HTTP://127.0.0.1:0';

@@ -1,8 +1,8 @@
 // Tests when a running node becomes not ready: without contact to the controller, without a quorum leader, or with outdated metadata.
 import { expect } from 'chai';
 import type { Clock } from '@tidemark/core';
-import { HealthRegistry } from '@tidemark/rpc';
-import type { CatchUpStep } from '@tidemark/runtime';
+import { HealthRegistry } from '@tidemark/grpc';
+import type { CatchUpStep } from '@tidemark/node';
 import { Readiness } from '../src/listeners/readiness.ts';
 import { ServingWatch, type ServingWatchOptions } from '../src/listeners/serving-watch.ts';
 import { testConfig } from './harness.ts';

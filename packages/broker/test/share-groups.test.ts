@@ -2,13 +2,8 @@
 
 import { status } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import {
-  groupService,
-  logService,
-  type ShareAcknowledgement,
-  type ShareAcknowledgeRequest,
-  type ShareFetchRequest,
-} from '@tidemark/rpc';
+import { groupService, logService } from '@tidemark/grpc';
+import type { ShareAcknowledgement, ShareAcknowledgeRequest, ShareFetchRequest } from '@tidemark/messages';
 import { batchOf, TestBroker } from './harness.ts';
 
 const SETTINGS = {

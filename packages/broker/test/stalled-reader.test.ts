@@ -1,10 +1,11 @@
-import { connect as connectHttp2, constants } from 'node:http2';
 import { rmSync } from 'node:fs';
-import { expect } from 'chai';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { Client, credentials } from '@grpc/grpc-js';
-import type { Timer } from '@tidemark/core';
-import { adminService, logService, type FetchResponseOutput } from '@tidemark/rpc';
+import { expect } from 'chai';
 import { startBroker } from '@tidemark/broker';
+import type { Timer } from '@tidemark/core';
+import { adminService, logService } from '@tidemark/grpc';
+import type { FetchResponseOutput } from '@tidemark/messages';
 import { NodeClock } from '../src/process/node-clock.ts';
 import { batchOf, silent, temporaryFolder, testConfig } from './harness.ts';
 

@@ -1,8 +1,8 @@
-import { expect } from 'chai';
 import { status, type ServiceError } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
+import type { FetchPartitionResultOutput } from '@tidemark/messages';
 import { RecordCursor } from '@tidemark/record';
-import type { FetchPartitionResultOutput } from '@tidemark/rpc';
 import { batchOf, TestBroker, type TestStream } from './harness.ts';
 
 const failureOf = async (stream: TestStream<never, unknown>): Promise<ServiceError> =>

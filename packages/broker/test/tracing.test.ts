@@ -1,7 +1,8 @@
 import { Metadata } from '@grpc/grpc-js';
 import { trace } from '@opentelemetry/api';
 import { expect } from 'chai';
-import { logService, type ProduceRequest, type ProduceResponseOutput } from '@tidemark/rpc';
+import { logService } from '@tidemark/grpc';
+import type { ProduceRequest, ProduceResponseOutput } from '@tidemark/messages';
 import { NodeClock } from '../src/process/node-clock.ts';
 import { registeredTracer, Tracing } from '../src/tracing.ts';
 import { batchOf, TestBroker } from './harness.ts';

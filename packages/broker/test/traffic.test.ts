@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { adminService, CLIENT_ID_HEADER, logService, type DescribeTrafficRequest } from '@tidemark/rpc';
+import { adminService, CLIENT_ID_HEADER, logService } from '@tidemark/grpc';
+import type { DescribeTrafficRequest } from '@tidemark/messages';
 import { batchOf, TestBroker } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 

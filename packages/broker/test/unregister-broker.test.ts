@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { adminService, clusterService } from '@tidemark/rpc';
 import { startBroker, type RunningBroker } from '@tidemark/broker';
+import { adminService, clusterService } from '@tidemark/grpc';
 import { silent, temporaryFolder, TestBroker, testConfig } from './harness.ts';
 
 const SHARED = {

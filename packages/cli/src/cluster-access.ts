@@ -7,7 +7,7 @@ import {
   queueConsumerConfigs,
   suggestionFor,
   type ConfigKeys,
-} from '@tidemark/core';
+} from '@tidemark/config';
 import type { ClusterSettings } from './command-context.ts';
 import { usageFailure } from './exit.ts';
 

@@ -1,6 +1,6 @@
 // Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the TLS options.
-import { parseProperties } from '@tidemark/core';
 import { readFileSync } from 'node:fs';
+import { parseProperties } from '@tidemark/config';
 import { usageFailure } from './exit.ts';
 
 /** Kafka settings that have their own command-line option and are ignored in the file. */

@@ -43,7 +43,7 @@ const hints: Partial<Readonly<Record<ErrorName, string>>> = {
   ELIGIBLE_LEADERS_NOT_AVAILABLE: 'find the cause with `tidemark partition explain TOPIC:PARTITION`',
   REQUEST_TIMED_OUT: 'check the cluster with `tidemark cluster health`, or wait longer with --timeout',
   OFFSET_OUT_OF_RANGE: 'list its offsets with `tidemark topic describe NAME`',
-  INVALID_CONFIG: 'all settings and their values are in docs/configuration.md',
+  INVALID_CONFIG: 'all settings and their values are in docs/reference/configuration.md',
   INVALID_REPLICATION_FACTOR: 'list the brokers with `tidemark broker list`',
   INVALID_REPLICA_ASSIGNMENT: 'list the brokers with `tidemark broker list`',
   BROKER_ID_NOT_REGISTERED: 'list the brokers with `tidemark broker list`',

@@ -1,6 +1,6 @@
 // Tests what `host.brokers` derives from one configuration, and how it merges the metrics of its brokers.
-import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/core';
 import { expect } from 'chai';
+import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import { brokerCount, hostBrokers, type Machine } from '../src/host/host-layout.ts';
 import { mergedMetrics } from '../src/host/merged-metrics.ts';
 

@@ -1,7 +1,7 @@
 // Acknowledgements against brokers that refuse some of them.
 import { expect } from 'chai';
-import { errorDetail, type ShareAcknowledgeRequest } from '@tidemark/rpc';
 import type { ErrorName } from '@tidemark/core';
+import { errorDetail, type ShareAcknowledgeRequest } from '@tidemark/messages';
 import { Acknowledger } from '../src/queue/acknowledger.ts';
 import type { LockedRecords } from '../src/queue/locked-records.ts';
 import { queueSettings } from '../src/settings/queue-settings.ts';

@@ -1,12 +1,10 @@
 // Tests the admin client against nodes with scripted answers: redirects to the controller, which requests are retried, and how answers
 // are converted.
-import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { UntypedServiceImplementation } from '@grpc/grpc-js';
-import { Admin } from '@tidemark/client';
-import { errorTable } from '@tidemark/core';
-import type { ErrorName } from '@tidemark/core';
-import { adminService, clusterService, quorumService } from '@tidemark/rpc';
+import { Server, ServerCredentials, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { Admin } from '@tidemark/client';
+import { errorTable, type ErrorName } from '@tidemark/core';
+import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import { rejection } from './fixture.ts';
 import { TestClock, quiet, seededRandom, until } from './test-clock.ts';
 

@@ -1,15 +1,40 @@
 // A fake cluster with in-memory partitions. Each broker is a grpc-js server with LogService and ClusterService on its own port. It
 // validates and stores batches like a leader (offsets, producer sequences, the last five batches). Tests inject faults, e.g. with
 // `onProduce` for each batch or `broker.sever()` for connections.
-import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type {
-  ServerDuplexStream,
-  ServerWritableStream,
-  UntypedServiceImplementation,
-  handleUnaryCall,
+import {
+  Server,
+  ServerCredentials,
+  status,
+  type ServerDuplexStream,
+  type ServerWritableStream,
+  type UntypedServiceImplementation,
+  type handleUnaryCall,
 } from '@grpc/grpc-js';
-import { errorTable } from '@tidemark/core';
-import type { ErrorName, LeaderEpoch, Offset } from '@tidemark/core';
+import { nodeCodecs } from '@tidemark/compression';
+import { errorTable, type ErrorName, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { clusterService, groupService, logService, transactionService } from '@tidemark/grpc';
+import {
+  THROTTLE_CORRELATION_ID,
+  type DescribeTransactionsRequestOutput,
+  type EndTxnRequestOutput,
+  type FetchPartitionOutput,
+  type FetchPartitionResult,
+  type FetchStreamRequestOutput,
+  type FetchStreamResponse,
+  type GetMetadataRequestOutput,
+  type InitProducerIdRequestOutput,
+  type TxnOffsetCommitRequestOutput,
+  type DeleteRecordsRequestOutput,
+  type ListOffsetsRequestOutput,
+  type OffsetForLeaderEpochRequestOutput,
+  type PollPreparedTransactionsRequestOutput,
+  type PrepareTxnRequestOutput,
+  type ProducePartitionOutput,
+  type ProducePartitionResult,
+  type ProduceStreamRequestOutput,
+  type ProduceStreamResponse,
+  type WatchMetadataRequestOutput,
+} from '@tidemark/messages';
 import {
   batchBaseOffset,
   batchBaseSequence,
@@ -22,37 +47,8 @@ import {
   RecordCursor,
   rewriteBatch,
 } from '@tidemark/record';
-import { nodeCodecs } from '@tidemark/compression';
-import {
-  clusterService,
-  groupService,
-  logService,
-  THROTTLE_CORRELATION_ID,
-  transactionService,
-} from '@tidemark/rpc';
 import type { FakeCoordinator } from './fake-coordinator.ts';
 import { FakeTransactions } from './fake-transactions.ts';
-import type {
-  DescribeTransactionsRequestOutput,
-  EndTxnRequestOutput,
-  FetchPartitionOutput,
-  FetchPartitionResult,
-  FetchStreamRequestOutput,
-  FetchStreamResponse,
-  GetMetadataRequestOutput,
-  InitProducerIdRequestOutput,
-  TxnOffsetCommitRequestOutput,
-  DeleteRecordsRequestOutput,
-  ListOffsetsRequestOutput,
-  OffsetForLeaderEpochRequestOutput,
-  PollPreparedTransactionsRequestOutput,
-  PrepareTxnRequestOutput,
-  ProducePartitionOutput,
-  ProducePartitionResult,
-  ProduceStreamRequestOutput,
-  ProduceStreamResponse,
-  WatchMetadataRequestOutput,
-} from '@tidemark/rpc';
 
 export type Fault =
   /** Store and answer. */

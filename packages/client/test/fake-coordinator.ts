@@ -1,9 +1,17 @@
 // A fake group coordinator: the state machine of `group` with an in-memory log, behind the wire messages. Writes are committed at once.
 // Tests can move it to another broker, make it load, and reject or drop requests. `requests` records all requests.
-import { invariant } from '@tidemark/core';
-import type { Clock, EncodedRecord, ErrorName, Failure, PartitionIndex } from '@tidemark/core';
-import type { ShardTime, Timer, TopicId } from '@tidemark/core';
-import { errorTable } from '@tidemark/core';
+import {
+  invariant,
+  type Clock,
+  type EncodedRecord,
+  type ErrorName,
+  type Failure,
+  type PartitionIndex,
+  type ShardTime,
+  type Timer,
+  type TopicId,
+  errorTable,
+} from '@tidemark/core';
 import {
   decodeGroupRecord,
   defaultGroupSettings,
@@ -13,19 +21,17 @@ import {
   parsePartitionKey,
   partitionKey,
   refreshIntervalMs,
-} from '@tidemark/group';
-import type {
-  Generation,
-  GroupId,
-  GroupOutput,
-  GroupReply,
-  GroupRequest,
-  GroupSettings,
-  InstanceId,
-  MemberId,
-  OffsetPlace,
-  Outcome,
-  RequestId,
+  type Generation,
+  type GroupId,
+  type GroupOutput,
+  type GroupReply,
+  type GroupRequest,
+  type GroupSettings,
+  type InstanceId,
+  type MemberId,
+  type OffsetPlace,
+  type Outcome,
+  type RequestId,
 } from '@tidemark/group';
 import type {
   CommitOffsetsRequestOutput,
@@ -42,7 +48,7 @@ import type {
   ListGroupsRequestOutput,
   RefreshOffsetsRequestOutput,
   SyncGroupRequestOutput,
-} from '@tidemark/rpc';
+} from '@tidemark/messages';
 
 export const detailOf = (name: ErrorName, message: string = errorTable[name].message) => ({
   name,

@@ -1,16 +1,15 @@
 // A transaction coordinator in memory with Kafka's rules for epochs (KIP-890): every end of a transaction raises the epoch, so a request
 // with the epoch before repeats an earlier one. Partitions join with their first batch.
-import { errorTable } from '@tidemark/core';
-import type { ErrorName } from '@tidemark/core';
-import { batchProducerEpoch, batchProducerId, RecordCursor } from '@tidemark/record';
 import { nodeCodecs } from '@tidemark/compression';
+import { errorTable, type ErrorName } from '@tidemark/core';
 import type {
   EndTxnRequestOutput,
   InitProducerIdRequestOutput,
   PollPreparedTransactionsRequestOutput,
   PrepareTxnRequestOutput,
   TxnOffsetCommitRequestOutput,
-} from '@tidemark/rpc';
+} from '@tidemark/messages';
+import { batchProducerEpoch, batchProducerId, RecordCursor } from '@tidemark/record';
 import type { FakePartition } from './fake-cluster.ts';
 
 type Outcome = 'abort' | 'commit';

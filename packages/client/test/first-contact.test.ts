@@ -1,10 +1,11 @@
 // Clients that have never reached a broker, and clients that have.
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
-import { Admin, BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
-import { NO_LIMIT, TidemarkError } from '@tidemark/core';
-import { errorFromStatus, type AddressFinding, type AddressState } from '@tidemark/rpc';
 import { expect } from 'chai';
+import { Admin, BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
+import { NO_LIMIT } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { errorFromStatus, type AddressFinding, type AddressState } from '@tidemark/grpc';
 import { FirstContact } from '../src/connection/first-contact.ts';
 import { rejection, startFixture } from './fixture.ts';
 import { TestClock, quiet, seededRandom, until } from './test-clock.ts';

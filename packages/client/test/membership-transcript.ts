@@ -12,22 +12,17 @@
 //   answer METHOD ERROR [COUNT]        sets the answer to the next requests; `lose` sends none
 //   close NAME
 //   describe
+import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { defaultGroupSettings } from '@tidemark/group';
-import { groupService } from '@tidemark/rpc';
-import { TidemarkError } from '@tidemark/core';
-import type { ErrorName } from '@tidemark/core';
-import type { CallDefinition, CallOptions } from '@tidemark/rpc';
-import type { GroupSettings } from '../src/settings/consumer-settings.ts';
+import { groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import { assignedPartitions, nameOf, subscriptionsOf, without } from '../src/group/assignment.ts';
-import { CoordinatorCalls } from '../src/group/coordinator-calls.ts';
-import type { GroupTransport } from '../src/group/coordinator-calls.ts';
+import { CoordinatorCalls, type GroupTransport } from '../src/group/coordinator-calls.ts';
 import type { GroupEvent } from '../src/group/group-events.ts';
-import { Membership } from '../src/group/membership.ts';
-import type { PartitionHolder } from '../src/group/membership.ts';
-import { Subscription } from '../src/group/subscription.ts';
-import type { TopicDirectory } from '../src/group/subscription.ts';
+import { Membership, type PartitionHolder } from '../src/group/membership.ts';
+import { Subscription, type TopicDirectory } from '../src/group/subscription.ts';
 import type { TopicPartition } from '../src/metadata/cluster-info.ts';
 import { abortReason } from '../src/pause.ts';
+import type { GroupSettings } from '../src/settings/consumer-settings.ts';
 import { FakeCoordinator } from './fake-coordinator.ts';
 import { TestClock, turn } from './test-clock.ts';
 

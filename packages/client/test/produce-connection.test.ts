@@ -1,7 +1,7 @@
 // The pool overwrites released frames, so a release that comes too early changes the bytes that the server receives.
 import { EventEmitter, once } from 'node:events';
-import { expect } from 'chai';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { expect } from 'chai';
 import { BufferPool, TidemarkError } from '@tidemark/core';
 import {
   Channel,
@@ -11,7 +11,7 @@ import {
   logService,
   nodeClock,
   type decodeProduceStreamRequest,
-} from '@tidemark/rpc';
+} from '@tidemark/grpc';
 import { ProduceConnection } from '../src/producer/produce-connection.ts';
 
 type Request = ReturnType<typeof decodeProduceStreamRequest>;

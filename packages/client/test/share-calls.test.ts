@@ -1,7 +1,7 @@
 // The stream that a queue consumer shares among its requests to a broker.
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
-import type { ShareStreamRequest } from '@tidemark/rpc';
+import type { ShareStreamRequest } from '@tidemark/messages';
 import { ShareCalls } from '../src/queue/share-calls.ts';
 import { TestClock } from './test-clock.ts';
 

@@ -1,7 +1,7 @@
 // How many records a queue consumer fetches from several brokers.
 import { expect } from 'chai';
 import type { ErrorName } from '@tidemark/core';
-import { errorDetail, type ShareFetchRequest } from '@tidemark/rpc';
+import { errorDetail, type ShareFetchRequest } from '@tidemark/messages';
 import type { LockedRecords } from '../src/queue/locked-records.ts';
 import { ShareFetcher, type ShareFetcherOptions } from '../src/queue/share-fetcher.ts';
 import { queueSettings } from '../src/settings/queue-settings.ts';

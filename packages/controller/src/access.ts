@@ -1,22 +1,18 @@
 // Access control data in the metadata: SCRAM credentials, ACLs and client quotas. Each value determines its key, and a later value with
 // the same key replaces the earlier one.
 
+import { optional, struct, text, type FieldsOf, type TypeOf } from '@tidemark/codec';
 import {
   aclOperations,
   aclPatternTypes,
   aclPermissions,
   aclResourceTypes,
-  optional,
   scramMechanisms,
-  struct,
-  text,
-  type FieldsOf,
   type ScramMechanism,
-  type TypeOf,
 } from '@tidemark/core';
 import { int32, int64, ownBytes, wordOf } from './fields.ts';
-import { ImageTable, type ImageTables } from './image-table.ts';
-import type { PersistentMap } from './persistent-map.ts';
+import { ImageTable, type ImageTables } from './image/image-table.ts';
+import type { PersistentMap } from './image/persistent-map.ts';
 
 export const scramName = {
   /** Empty for the decoy credential. Its salt is the secret from which salts for unknown users are derived. */

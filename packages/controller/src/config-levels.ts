@@ -1,14 +1,13 @@
 // Settings that need a level of `metadata.version`. A node of an earlier version ignores what it does not know, so they would apply only on some brokers.
 
 import {
-  failure,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
   RETENTION_GROUPS_CONFIG,
-  type Failure,
-} from '@tidemark/core';
-import type { MetadataImage } from './metadata-image.ts';
+} from '@tidemark/config';
+import { failure, type Failure } from '@tidemark/core';
+import type { MetadataImage } from './image/metadata-image.ts';
 import { levelTooLow, type Format } from './metadata-version.ts';
 
 const formats: ReadonlyMap<string, Format> = new Map([

@@ -1,15 +1,8 @@
 // The types of all commands, and their binary formats: frame version, type code and fields. In a response, a byte after the code
 // is set if the whole command failed. It is then followed by the failure.
 
-import {
-  type Failure,
-  type FieldCodecs,
-  FieldReader,
-  FieldWriter,
-  flag,
-  isFailure,
-  MalformedRecord,
-} from '@tidemark/core';
+import { type FieldCodecs, FieldReader, FieldWriter, flag, MalformedRecord } from '@tidemark/codec';
+import { type Failure, isFailure } from '@tidemark/core';
 import type { CommandOf, CommandSchema, ResponseOf } from './commands/command.ts';
 import * as registry from './commands/registry.ts';
 import { failureFields } from './fields.ts';

@@ -1,7 +1,8 @@
 // Converts commands to records. `handle` decides based on an image and changes nothing. The change takes effect when all nodes replay the
 // committed records. The caller must delay the response until then.
 
-import { failure, invariant, type BrokerConfig } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
+import { failure, invariant } from '@tidemark/core';
 import type { CommandInput, Handled } from './commands/command.ts';
 import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './controller-command.ts';
 import { recordSchemaOf } from './metadata-record.ts';

@@ -1,7 +1,8 @@
 // The client that has chosen the dead-letter topic of a group. Brokers write the dead letters with its permissions and its quota.
 
-import type { Owner, TopicId } from '@tidemark/core';
-import { ImageTable } from './image-table.ts';
+import type { Owner } from '@tidemark/codec';
+import type { TopicId } from '@tidemark/core';
+import { ImageTable } from './image/image-table.ts';
 
 export interface DeadLetterOwner {
   readonly groupId: string;

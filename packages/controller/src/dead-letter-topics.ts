@@ -1,7 +1,9 @@
 // Rules for commands that affect the dead-letter topic of a group.
 
-import { DEAD_LETTER_TOPIC_CONFIG, failure, type Failure, type Owner, type TopicId } from '@tidemark/core';
-import type { MetadataImage } from './metadata-image.ts';
+import type { Owner } from '@tidemark/codec';
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import { failure, type Failure, type TopicId } from '@tidemark/core';
+import type { MetadataImage } from './image/metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 
 /** The records for a command that sets the dead-letter topic of a group, also to its current value, or removes it. */

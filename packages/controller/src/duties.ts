@@ -4,12 +4,12 @@
 //
 // The caller submits the commands like any others, and calls again after each change and at `nextAtMs`.
 
-import { brokerConfigWith, type BrokerConfig } from '@tidemark/core';
-import type { SessionsView } from './broker-sessions.ts';
-import type { ControllerCommand } from './controller-command.ts';
+import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
+import type { SessionsView } from './brokers/broker-sessions.ts';
 import { imbalancedBrokers } from './commands/balance-leaders.ts';
-import type { MetadataImage } from './metadata-image.ts';
-import { hasLeftovers, MAX_SETTLED_PARTITIONS } from './partition-settling.ts';
+import type { ControllerCommand } from './controller-command.ts';
+import type { MetadataImage } from './image/metadata-image.ts';
+import { hasLeftovers, MAX_SETTLED_PARTITIONS } from './partitions/partition-settling.ts';
 
 /** Passed from one call to the next while this controller is active. */
 export interface DutyState {

@@ -4,7 +4,6 @@
 import {
   byteString,
   constant,
-  errorTable,
   flag,
   integer,
   listOf,
@@ -13,16 +12,19 @@ import {
   struct,
   text,
   uuid,
+  type FieldCodec,
+  type FieldCodecs,
+  type FieldsOf,
+  type TypeOf,
+} from '@tidemark/codec';
+import {
+  errorTable,
   type BrokerEpoch,
   type BrokerId,
   type ErrorName,
   type Failure,
-  type FieldCodec,
-  type FieldCodecs,
-  type FieldsOf,
   type PartitionIndex,
   type TopicId,
-  type TypeOf,
 } from '@tidemark/core';
 
 const MAX_INT32 = 2 ** 31 - 1;

@@ -1,15 +1,14 @@
 // The parts that the binary formats of records, commands and responses have in common.
 
 import {
-  failure,
-  type Failure,
   type FieldCodec,
   type FieldCodecs,
   type FieldReader,
   type FieldWriter,
   MalformedRecord,
   type TypeOf,
-} from '@tidemark/core';
+} from '@tidemark/codec';
+import { failure, type Failure } from '@tidemark/core';
 
 const FRAME_VERSION = 1;
 

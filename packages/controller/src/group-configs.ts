@@ -1,6 +1,6 @@
 // Overrides of group settings in the metadata image.
 
-import { ImageTable } from './image-table.ts';
+import { ImageTable } from './image/image-table.ts';
 
 export interface GroupConfigs {
   readonly groupId: string;

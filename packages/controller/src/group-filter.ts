@@ -1,6 +1,6 @@
 // Checks the filters of share groups when they are changed, so that a group never has an invalid one.
 
-import { SELECTOR_SETTING, TAGS_SETTING, type ConfigOverrides, type ConfigProblem } from '@tidemark/core';
+import { SELECTOR_SETTING, TAGS_SETTING, type ConfigOverrides, type ConfigProblem } from '@tidemark/config';
 import { parseSelector, parseTags } from '@tidemark/filter';
 
 const parsers = [

@@ -4,18 +4,10 @@
 // A record consists of frame version, type code, key and fields. Stored images use the same encoding: the code and key are the key of an
 // entry, and the fields are its value.
 
-import {
-  type Failure,
-  type FieldCodecs,
-  FieldReader,
-  FieldWriter,
-  type KeyValueEntry,
-  MalformedRecord,
-  METADATA_VERSION,
-  METADATA_VERSION_LEVEL,
-} from '@tidemark/core';
+import { type FieldCodecs, FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
+import { type Failure, type KeyValueEntry, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { Fields, NewerVersion, readEnd, readFrame, undecodable, writeFrame } from './frame.ts';
-import type { ImageDraft } from './image-draft.ts';
+import type { ImageDraft } from './image/image-draft.ts';
 import type { RecordOf, RecordSchema } from './records/record.ts';
 import * as registry from './records/registry.ts';
 

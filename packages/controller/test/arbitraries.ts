@@ -1,6 +1,7 @@
 // Arbitrary commands, responses and metadata records, derived from their schemas.
 
 import fc, { type Arbitrary } from 'fast-check';
+import type { DescribedCodec } from '@tidemark/codec';
 import {
   commandSchemas,
   recordSchemas,
@@ -9,13 +10,7 @@ import {
   type ControllerResponses,
   type MetadataRecord,
 } from '@tidemark/controller';
-import {
-  errorTable,
-  topicIdFromBytes,
-  type DescribedCodec,
-  type ErrorName,
-  type Failure,
-} from '@tidemark/core';
+import { errorTable, topicIdFromBytes, type ErrorName, type Failure } from '@tidemark/core';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
 

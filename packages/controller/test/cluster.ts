@@ -1,5 +1,6 @@
 // A controller with its image for tests. The records of each command are encoded, decoded and replayed, as on a real node.
 
+import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import {
   applyRecords,
   BrokerSessions,
@@ -19,17 +20,7 @@ import {
   type NewTopic,
   type ResponseTo,
 } from '@tidemark/controller';
-import {
-  brokerConfigs,
-  describeProblems,
-  resolveConfig,
-  topicIdFromBytes,
-  type BrokerConfig,
-  type BrokerEpoch,
-  type BrokerId,
-  type Offset,
-  type Prng,
-} from '@tidemark/core';
+import { topicIdFromBytes, type BrokerEpoch, type BrokerId, type Offset, type Prng } from '@tidemark/core';
 
 /** Marsaglia's xorshift32: sufficiently random for tests, and reproducible. */
 export function seededPrng(seed: number): Prng {

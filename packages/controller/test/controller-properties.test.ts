@@ -3,6 +3,7 @@
 
 import { expect } from 'chai';
 import fc from 'fast-check';
+import { minInsyncReplicas, topicConfigOf } from '@tidemark/config';
 import {
   applyRecords,
   imageInvariants,
@@ -13,7 +14,7 @@ import {
   type ReplicaIndex,
   type TopicImage,
 } from '@tidemark/controller';
-import { minInsyncReplicas, topicConfigOf, type BrokerId } from '@tidemark/core';
+import type { BrokerId } from '@tidemark/core';
 import { SESSION_MS, TestCluster } from './cluster.ts';
 
 const BROKERS = [1, 2, 3, 4];

@@ -1,6 +1,8 @@
-import { DEAD_LETTER_TOPIC_CONFIG as SETTING, isFailure, type Owner } from '@tidemark/core';
-import { imageEntries, imageFromEntries, type ConfigResource } from '@tidemark/controller';
 import { expect } from 'chai';
+import type { Owner } from '@tidemark/codec';
+import { DEAD_LETTER_TOPIC_CONFIG as SETTING } from '@tidemark/config';
+import { imageEntries, imageFromEntries, type ConfigResource } from '@tidemark/controller';
+import { isFailure } from '@tidemark/core';
 import { TestCluster } from './cluster.ts';
 
 const GROUP: ConfigResource = { type: 'group', name: 'workers' };

@@ -1,4 +1,4 @@
-// Written by packages/tooling/sync-layers.js from the root package.json.
+// Written by tools/build/sync-layers.js from the root package.json.
 
 /** The version that `tidemark --version` prints and that clients see. */
 export const VERSION = '0.1.0';

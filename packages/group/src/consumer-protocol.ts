@@ -1,14 +1,8 @@
 // ConsumerProtocolSubscription and ConsumerProtocolAssignment, v0 to v3, which consumers exchange through the coordinator. Newer versions
 // are read as v3, since versions only append fields.
 
-import {
-  failure,
-  MalformedRecord,
-  type Failure,
-  type PartitionIndex,
-  KafkaReader,
-  KafkaWriter,
-} from '@tidemark/core';
+import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
+import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
 import type { TopicPartition } from './group-request.ts';
 
 export const CONSUMER_PROTOCOL_VERSION = 3;

@@ -3,9 +3,9 @@
 // UNSUPPORTED_VERSION for other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for malformed
 // records.
 
+import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
 import {
   failure,
-  MalformedRecord,
   topicIdFromBytes,
   topicIdToBytes,
   type DecodedRecord,
@@ -13,8 +13,6 @@ import {
   type Failure,
   type PartitionIndex,
   type TopicId,
-  KafkaReader,
-  KafkaWriter,
 } from '@tidemark/core';
 import {
   decodeConsumerRecord,
@@ -23,7 +21,6 @@ import {
 } from './consumer/consumer-record-codec.ts';
 import { isConsumerRecord } from './consumer/consumer-record.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
-import { decodeShareRecord, encodeShareRecord, isShareKeyVersion } from './share/share-record-codec.ts';
 import type {
   CommittedOffset,
   GroupRecord,
@@ -31,6 +28,7 @@ import type {
   StoredGroup,
   StoredMember,
 } from './group-record.ts';
+import { decodeShareRecord, encodeShareRecord, isShareKeyVersion } from './share/share-record-codec.ts';
 
 const OFFSET_KEY_VERSION = 1;
 const GROUP_KEY_VERSION = 2;

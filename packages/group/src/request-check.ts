@@ -1,6 +1,7 @@
 // Validates requests, so that nothing is accepted that cannot be stored in `__consumer_offsets`.
 
-import { encodeUtf8, failure, isTooLong, isTopicName, type Failure, MAX_STRING_BYTES } from '@tidemark/core';
+import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { encodeUtf8, failure, isTopicName, type Failure } from '@tidemark/core';
 import { STATIC_LEFT_EPOCH } from './consumer/consumer-group.ts';
 import { JOIN_EPOCH } from './consumer/consumer-request.ts';
 import type { ConsumerHeartbeatRequest, GroupRequest, JoinRequest, OffsetToCommit } from './group-request.ts';

@@ -1,8 +1,8 @@
 import { pbkdf2Sync } from 'node:crypto';
 import { expect } from 'chai';
-import { errorTable } from '@tidemark/core';
 import type { BrokerContext } from '@tidemark/api';
-import { scramKeysOf } from '@tidemark/rpc';
+import { errorTable } from '@tidemark/core';
+import { scramKeysOf } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/messages/index.ts';
 import type { ResponseOf } from '../src/wire/api.ts';

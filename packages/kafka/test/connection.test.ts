@@ -1,10 +1,10 @@
 // One connection on a socket that only the test fills.
 
-import { expect } from 'chai';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
+import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
-import { ReceiveMemory } from '@tidemark/rpc';
+import { ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';

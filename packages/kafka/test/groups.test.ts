@@ -5,7 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { errorTable } from '@tidemark/core';
 import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
-import { adminService, clusterService } from '@tidemark/rpc';
+import { adminService, clusterService } from '@tidemark/grpc';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/messages/index.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';

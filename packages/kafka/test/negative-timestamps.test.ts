@@ -2,8 +2,8 @@
 
 import { expect } from 'chai';
 import { errorTable } from '@tidemark/core';
+import { logService } from '@tidemark/grpc';
 import { BatchBuilder, crc32c } from '@tidemark/record';
-import { logService } from '@tidemark/rpc';
 import { TestBroker } from '../../broker/test/harness.ts';
 import { produce } from '../src/messages/index.ts';
 import { RawClient } from './raw-client.ts';

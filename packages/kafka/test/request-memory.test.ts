@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { BufferPool } from '@tidemark/core';
-import { ReceiveMemory } from '@tidemark/rpc';
+import { ReceiveMemory } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import { apiVersions, produce } from '../src/messages/index.ts';
 import { handlers } from '../src/requests/index.ts';

@@ -3,11 +3,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { Kafka, logLevel } from 'kafkajs';
-import { status, type ServiceError } from '@grpc/grpc-js';
 import { errorTable } from '@tidemark/core';
-import { clusterService } from '@tidemark/rpc';
+import { clusterService } from '@tidemark/grpc';
 import { temporaryFolder } from '../../broker/test/harness.ts';
 import { Issuer } from '../../broker/test/issuer.ts';
 import { SecuredBroker } from '../../broker/test/security-harness.ts';

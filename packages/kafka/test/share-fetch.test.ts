@@ -1,10 +1,10 @@
+import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
+import { nodeCodecs } from '@tidemark/compression';
+import type { ShareMembers } from '@tidemark/coordinators';
 import { encodeUtf8, errorName, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { BatchBuilder, batchLastOffset, batchBaseOffset } from '@tidemark/record';
-import type { ShareMembers } from '@tidemark/runtime';
-import { expect } from 'chai';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import { nodeCodecs } from '@tidemark/compression';
 import { incrementalAlterConfigs } from '../src/messages/index.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { recordsOf, ShareClient, textOf } from './share-client.ts';

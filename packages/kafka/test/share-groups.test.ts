@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
-import { clusterService } from '@tidemark/rpc';
+import { clusterService } from '@tidemark/grpc';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/messages/index.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';

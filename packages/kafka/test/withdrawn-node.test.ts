@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
-import { ReceiveMemory } from '@tidemark/rpc';
+import { ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../src/messages/api-versions.ts';
 import { findCoordinator } from '../src/messages/find-coordinator.ts';
 import { heartbeat } from '../src/messages/heartbeat.ts';

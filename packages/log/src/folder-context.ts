@@ -12,15 +12,15 @@ import {
   TidemarkError,
 } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
-import { isDiskFull, storageError } from './disk/disk-failure.ts';
-import type { LogContext, WriteLimits } from './log-context.ts';
-import type { FolderCheckpoints, OffsetCheckpoint } from './disk/folder-checkpoints.ts';
 import { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
+import { isDiskFull, storageError } from './disk/disk-failure.ts';
+import type { FolderCheckpoints, OffsetCheckpoint } from './disk/folder-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
-import { SearchIndexCache } from './search/search-index-cache.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
+import type { LogContext, WriteLimits } from './log-context.ts';
+import type { BatchWorker } from './offload/batch-worker.ts';
 import { TailBudget } from './read/tail-cache.ts';
-import type { BatchWorker } from './work/batch-worker.ts';
+import { SearchIndexCache } from './search/search-index-cache.ts';
 
 const MIB = 1024 * 1024;
 /** Number of files that stay open for the next reader. */

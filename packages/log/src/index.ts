@@ -33,5 +33,5 @@ export {
   readAbortedTransaction,
   type AbortedTransaction,
 } from './transaction/aborted-transaction.ts';
-export { DEFAULT_INLINE_BYTES, type BatchWorker, type FinishedTask } from './work/batch-worker.ts';
-export { LoopBudget } from './work/loop-budget.ts';
+export { DEFAULT_INLINE_BYTES, type BatchWorker, type FinishedTask } from './offload/batch-worker.ts';
+export { LoopBudget } from './offload/loop-budget.ts';

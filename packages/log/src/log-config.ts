@@ -1,7 +1,7 @@
 // Configuration of a partition's log, with Kafka's defaults (TopicConfig and LogConfig). Contract: a plain value.
 // `PartitionLog.updateConfig` accepts a new one at any time and applies it from the next append on.
 
-import { NO_LIMIT } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
 
 /** Disabled limits are `NO_LIMIT`, never -1 or a large number. */
 export interface LogConfig {

@@ -4,19 +4,19 @@
 
 import { type BufferPool, type Clock, type Disk, type Failure, failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
-import type { LogConfig } from './log-config.ts';
-import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
-import type { ManifestFile } from './recovery/manifest.ts';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { Purges } from './compaction/purges.ts';
 import type { OpenFiles } from './disk/open-files.ts';
+import type { SegmentIndexes } from './index/segment-indexes.ts';
+import type { LogConfig } from './log-config.ts';
+import type { BatchWorker } from './offload/batch-worker.ts';
 import type { ProducerState } from './producer/producer-state.ts';
+import type { TailBudget, TailCache } from './read/tail-cache.ts';
+import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
+import type { ManifestFile } from './recovery/manifest.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import type { Segment } from './segment/segment.ts';
-import type { SegmentIndexes } from './index/segment-indexes.ts';
-import type { TailBudget, TailCache } from './read/tail-cache.ts';
-import type { BatchWorker } from './work/batch-worker.ts';
 
 /** Limits for data in memory that is not written yet. */
 export interface WriteLimits {

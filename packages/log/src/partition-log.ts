@@ -2,13 +2,13 @@
 // call order. `logStartOffset <= flushedOffset <= logEndOffset <= nextOffset`. Readers see all written data, but the acknowledgeable end
 // depends on `flush.policy`. All other operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
+import { NO_LIMIT } from '@tidemark/config';
 import {
   DiskError,
   failure,
   type Failure,
   invariant,
   type LeaderEpoch,
-  NO_LIMIT,
   type Offset,
   type ProducerId,
   TidemarkError,
@@ -17,31 +17,31 @@ import {
 } from '@tidemark/core';
 import { Admission } from './append/admission.ts';
 import { Appender, type AppendBatch, type AppendOptions, type AppendResult } from './append/appender.ts';
+import { CommitLoop } from './append/commit-loop.ts';
+import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
+import { SyncLoop } from './append/sync-loop.ts';
 import { cleanablePart, firstDirtyOf, type CleanablePart } from './compaction/cleanable-part.ts';
 import { LogCompaction, type CleaningReport } from './compaction/log-compaction.ts';
 import { firstGap, Purges } from './compaction/purges.ts';
-import { CommitLoop } from './append/commit-loop.ts';
-import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
 import { storageError } from './disk/disk-failure.ts';
-import { closedLog, type LogContext, type LogDamage, type LogState } from './log-context.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
+import { closedLog, type LogContext, type LogDamage, type LogState } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
-import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
-import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
-import { LogRetention } from './retention/log-retention.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
 import { encodeProducerSnapshot, readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer/producer-state.ts';
-import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
+import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
+import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
 import type { TimestampedOffset } from './read/record-time.ts';
-import { LogSearch } from './search/log-search.ts';
-import { SyncLoop } from './append/sync-loop.ts';
 import { TailCache } from './read/tail-cache.ts';
 import { TimeLookup } from './read/time-lookup.ts';
+import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
-import type { AbortedTransaction } from './transaction/aborted-transaction.ts';
+import { LogRetention } from './retention/log-retention.ts';
+import { LogSearch } from './search/log-search.ts';
 import { findAborted } from './transaction/aborted-search.ts';
+import type { AbortedTransaction } from './transaction/aborted-transaction.ts';
 
 export interface PartitionLogOptions {
   readonly name: string;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { NO_LIMIT } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
 import { batchHasDeleteHorizon } from '@tidemark/record';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
 import {

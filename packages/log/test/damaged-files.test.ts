@@ -2,7 +2,8 @@
 // what it showed before. Only a log that has lost records is not opened, and the error says which.
 
 import { expect } from 'chai';
-import { NO_LIMIT, TidemarkError, type ProducerId } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
+import { TidemarkError, type ProducerId } from '@tidemark/core';
 import { ACCEPT_LOSS_FILE, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { fileDamages, SimPrng, type SimDisk } from '@tidemark/simulation';
 import { cleanAll } from './compaction-story.ts';

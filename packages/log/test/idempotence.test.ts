@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { NO_LIMIT } from '@tidemark/core';
 import fc from 'fast-check';
+import { NO_LIMIT } from '@tidemark/config';
 import {
   decodeProducerSnapshot,
   defaultLogConfig,

@@ -2,7 +2,8 @@
 // power failure, reads must return what was appended, searches must not skip it, all promises must settle, and the folder must not go offline.
 
 import { expect } from 'chai';
-import { NO_LIMIT, TidemarkError, topicIdFromBytes } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
+import { TidemarkError, topicIdFromBytes } from '@tidemark/core';
 import { defaultCleanerSettings, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { crashModes, SimDisk, SimPrng } from '@tidemark/simulation';
 import { keyedBatch, recordsOf } from './compaction-story.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { NO_LIMIT } from '@tidemark/core';
-import { type LogConfig } from '@tidemark/log';
+import { NO_LIMIT } from '@tidemark/config';
+import type { LogConfig } from '@tidemark/log';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
 import {
   append,

@@ -1,8 +1,9 @@
-import { encodeUtf8, NO_LIMIT } from '@tidemark/core';
+import { expect } from 'chai';
+import { NO_LIMIT } from '@tidemark/config';
+import { encodeUtf8 } from '@tidemark/core';
 import type { LogConfig, PartitionLog, SearchPlan } from '@tidemark/log';
 import { BatchBuilder, type RecordTerm } from '@tidemark/record';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
-import { expect } from 'chai';
 import { cleanAll, compacted, put } from './compaction-story.ts';
 import { indexingOptions, keyTerm } from './search-story.ts';
 import { append, at, epoch, NAME, openFolder, openLog, smallSegments, type World } from './story.ts';

@@ -4,7 +4,8 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { nodeCodecs } from '@tidemark/compression';
-import { encodeUtf8, NO_LIMIT } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
+import { encodeUtf8 } from '@tidemark/core';
 import { defaultCleanerSettings, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { BatchBuilder } from '@tidemark/record';
 import { crashModes, SimDisk, SimPrng } from '@tidemark/simulation';

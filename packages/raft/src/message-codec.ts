@@ -3,7 +3,6 @@
 
 import {
   byteString,
-  failure,
   FieldReader,
   FieldWriter,
   flag,
@@ -12,13 +11,10 @@ import {
   MalformedRecord,
   optional,
   struct,
-  type Failure,
   type FieldCodec,
-  type NodeId,
-  type Offset,
-  type Term,
   uuid,
-} from '@tidemark/core';
+} from '@tidemark/codec';
+import { failure, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, RaftMessage, SnapshotId } from './message.ts';
 import type { ReplicaKey } from './replica.ts';

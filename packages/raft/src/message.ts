@@ -1,8 +1,8 @@
 // Messages between replicas. Any message may be lost, duplicated, delayed or reordered, and none relies on an earlier one.
 
-import type { Offset, Term } from '@tidemark/core';
+import type { Offset, Term, PeerEndpoint } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';
-import type { PeerEndpoint, ReplicaKey, VoterSet } from './replica.ts';
+import type { ReplicaKey, VoterSet } from './replica.ts';
 
 interface Envelope {
   readonly from: ReplicaKey;

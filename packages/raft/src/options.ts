@@ -1,10 +1,10 @@
 // Options of a replica: identity, timing, limits and the state recovered from disk.
 
-import type { NodeId, Prng } from '@tidemark/core';
+import type { NodeId, Prng, PeerEndpoint } from '@tidemark/core';
 import type { RaftObserver } from './observer.ts';
 import type { RaftLogState } from './raft-log.ts';
 import type { HardState } from './ready.ts';
-import type { PeerEndpoint, ReplicaKey, VoterSet } from './replica.ts';
+import type { ReplicaKey, VoterSet } from './replica.ts';
 
 /** In milliseconds. */
 export interface RaftTiming {

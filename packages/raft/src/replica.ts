@@ -1,18 +1,12 @@
 // Replica identity: a node id and a directory id. A node that restarts with an empty disk has a new directory id and counts as a new
 // replica, because it has forgotten its votes and log (KIP-853).
 
-import type { NodeId } from '@tidemark/core';
+import type { NodeId, PeerEndpoint } from '@tidemark/core';
 
 export interface ReplicaKey {
   readonly nodeId: NodeId;
   /** A UUID generated with the data directory, in the same text form as a topic id. */
   readonly directoryId: string;
-}
-
-/** Where other replicas connect to this one. */
-export interface PeerEndpoint {
-  readonly host: string;
-  readonly port: number;
 }
 
 export interface Voter extends ReplicaKey {

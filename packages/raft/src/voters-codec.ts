@@ -1,7 +1,6 @@
 // The binary format of a voter set, used in `voters` entries, in messages and in the stored state.
 
 import {
-  failure,
   FieldReader,
   FieldWriter,
   integer,
@@ -10,11 +9,10 @@ import {
   struct,
   text,
   uuid,
-  type Failure,
   type FieldCodec,
-  type NodeId,
-} from '@tidemark/core';
-import { MAX_VOTERS, type PeerEndpoint, type ReplicaKey, type Voter, type VoterSet } from './replica.ts';
+} from '@tidemark/codec';
+import { failure, type Failure, type NodeId, type PeerEndpoint } from '@tidemark/core';
+import { MAX_VOTERS, type ReplicaKey, type Voter, type VoterSet } from './replica.ts';
 
 const VOTERS_VERSION = 1;
 

@@ -3,15 +3,8 @@
 // and CRC are recomputed. Compressed batches are compressed again with the same codec. The input is not modified. The first compaction that
 // retains a tombstone gives the batch a delete horizon: attribute bit 6 is set, and the base timestamp holds the horizon (KIP-534).
 
-import {
-  decodeUtf8,
-  failure,
-  type Failure,
-  NO_LIMIT,
-  writeInt16,
-  writeInt32,
-  writeInt64,
-} from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
+import { decodeUtf8, failure, type Failure, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
@@ -26,8 +19,8 @@ import {
 import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { viewOf } from './record-header.ts';
-import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 import { decompressStored } from './stored-batch.ts';
+import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 
 /** The current record. Valid only until the next one is visited. */
 export interface CompactedRecord {

@@ -1,6 +1,7 @@
 // The headers that identify a job of a queue. Their values are text, because every client can write that.
 
-import { ANONYMOUS, decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { ANONYMOUS } from '@tidemark/config';
+import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';
 
 /** A broker drops a record whose ID is taken in its topic. If a record has several, the last one counts. */

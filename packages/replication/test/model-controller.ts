@@ -1,6 +1,14 @@
 // The real controller for a single partition. Keeps all images, because brokers apply them late.
 
 import {
+  brokerConfigs,
+  describeProblems,
+  minInsyncReplicas,
+  resolveConfig,
+  topicConfigOf,
+  type BrokerConfig,
+} from '@tidemark/config';
+import {
   applyRecords,
   Controller,
   MetadataImage,
@@ -10,13 +18,7 @@ import {
   type ResponseTo,
 } from '@tidemark/controller';
 import {
-  brokerConfigs,
-  describeProblems,
-  minInsyncReplicas,
-  resolveConfig,
-  topicConfigOf,
   topicIdFromBytes,
-  type BrokerConfig,
   type BrokerEpoch,
   type BrokerId,
   type Failure,

@@ -8,21 +8,23 @@
 
 import {
   byteString,
-  failure,
   FieldReader,
   FieldWriter,
   flag,
   integer,
-  isFailure,
   listOf,
-  NO_LIMIT,
   nullable,
   optional,
   struct,
   text,
   trailing,
-  type Failure,
   type FieldCodec,
+} from '@tidemark/codec';
+import { NO_LIMIT } from '@tidemark/config';
+import {
+  failure,
+  isFailure,
+  type Failure,
   type Offset,
   type ProducerId,
   type TimestampMs,

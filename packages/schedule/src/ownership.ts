@@ -1,6 +1,7 @@
 // Who may cancel, move or replace a record: its owner, or a user who may delete the records of its topic.
 
-import { failure, type Failure, type Owner } from '@tidemark/core';
+import type { Owner } from '@tidemark/codec';
+import { failure, type Failure } from '@tidemark/core';
 
 /** The client that requests a change. */
 export interface Requester {

@@ -1,6 +1,7 @@
 // The recurring records of one partition, by name. There are few of them, so that the next one is searched after each change.
 
-import type { Failure, Owner, TimestampMs } from '@tidemark/core';
+import type { Owner } from '@tidemark/codec';
+import type { Failure, TimestampMs } from '@tidemark/core';
 import { isSameOwner } from './ownership.ts';
 
 export interface RecurringRecord {

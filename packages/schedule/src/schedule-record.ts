@@ -3,7 +3,6 @@
 
 import {
   byteString,
-  failure,
   FieldReader,
   FieldWriter,
   integer,
@@ -15,13 +14,16 @@ import {
   text,
   trailing,
   uuid,
+  type FieldCodec,
+  type Owner,
+} from '@tidemark/codec';
+import {
+  failure,
   type DecodedRecord,
   type EncodedRecord,
   type Failure,
-  type FieldCodec,
   type LeaderEpoch,
   type Offset,
-  type Owner,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,

@@ -1,14 +1,7 @@
 // The requests to the coordinator of a partition of `__schedules`.
 
-import type {
-  Failure,
-  Offset,
-  Owner,
-  ProducerEpoch,
-  ProducerId,
-  RequestId,
-  TimestampMs,
-} from '@tidemark/core';
+import type { Owner } from '@tidemark/codec';
+import type { Failure, Offset, ProducerEpoch, ProducerId, RequestId, TimestampMs } from '@tidemark/core';
 import type { Destination, SourcePosition } from './destination.ts';
 import type { Requester } from './ownership.ts';
 import type { Pause, RecurringRecord } from './recurring-records.ts';

@@ -1,6 +1,7 @@
-import { encodeUtf8, failure, type Offset, type Owner } from '@tidemark/core';
-import type { Pause, Requester } from '@tidemark/schedule';
 import { expect } from 'chai';
+import type { Owner } from '@tidemark/codec';
+import { encodeUtf8, failure, type Offset } from '@tidemark/core';
+import type { Pause, Requester } from '@tidemark/schedule';
 import { LIMITS, orders as destination, record, Schedules, START_MS } from './schedules.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';

@@ -1,5 +1,5 @@
 // The calls from a test process to its guard process. Both run the same version, so the messages have no version.
-import type { LinkState } from '@tidemark/processes';
+import type { LinkState } from '@tidemark/launcher';
 
 export interface GuardCalls {
   /** Returns `controller.quorum.voters` for each of the nodes 1 to `nodes`, with links between them. */

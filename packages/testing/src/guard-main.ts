@@ -2,7 +2,7 @@
 // which is its only argument. It also forwards the connections between brokers, so that they keep working while the test process blocks its
 // event loop or stops at a breakpoint.
 import { rmSync } from 'node:fs';
-import { PeerLinks } from '@tidemark/processes';
+import { PeerLinks } from '@tidemark/launcher';
 import type { GuardCalls, GuardRequest, GuardResponse } from './guard-calls.ts';
 
 const folder = process.argv[2]!;

@@ -5,7 +5,7 @@ import { mkdtempSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cleanEnvironment } from '@tidemark/processes';
+import { cleanEnvironment } from '@tidemark/launcher';
 import type { GuardCalls, GuardMethod, GuardResponse } from './guard-calls.ts';
 
 interface Waiting {

@@ -1,6 +1,6 @@
 // One broker of a test cluster: a server process that can be killed, frozen, isolated and restarted.
 import { join } from 'node:path';
-import { ServerProcess } from '@tidemark/processes';
+import { ServerProcess } from '@tidemark/launcher';
 import type { Guard } from './guard.ts';
 
 export interface BrokerOptions {

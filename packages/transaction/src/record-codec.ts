@@ -1,11 +1,9 @@
 // Encodes records of `__transaction_state` as in Kafka: TransactionLogKey v0 and TransactionLogValue v0-v1. Returns UNSUPPORTED_VERSION for
 // other versions, and CORRUPT_MESSAGE for malformed records.
 
+import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
 import {
   failure,
-  KafkaReader,
-  KafkaWriter,
-  MalformedRecord,
   type DecodedRecord,
   type EncodedRecord,
   type Failure,

@@ -3,16 +3,18 @@
 // Contract: that of `Shard`, and `TransactionEvents`. When the caller has written the markers of a transaction, it sends `markersWritten`.
 // Reads return committed state.
 
+import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
   DeadlineQueue,
   failure,
   invariant,
-  isTooLong,
-  MAX_STRING_BYTES,
   NO_OUTPUT,
   Timeline,
+  type Failure,
+  type Shard,
+  type ShardOutput,
+  type ShardTime,
 } from '@tidemark/core';
-import type { Failure, Shard, ShardOutput, ShardTime } from '@tidemark/core';
 import { CONCURRENT, NEEDS_PRODUCER_ID, type Decision, type RuleContext } from './decision.ts';
 import { addPartitions, verifyPartitions } from './handlers/add-partitions.ts';
 import { endTransaction, markersWritten } from './handlers/end-transaction.ts';

@@ -5,14 +5,9 @@
 // Unlike in Kafka, the records of an internal topic need an ACL with its exact name. They belong to other topics, groups and transactional
 // IDs, whose ACLs a wildcard would bypass.
 
+import { type BrokerConfig, principalsOf } from '@tidemark/config';
 import type { AccessImage, AclBinding, MetadataImage } from '@tidemark/controller';
-import {
-  type AclOperation,
-  type AclResourceType,
-  type BrokerConfig,
-  isInternalTopic,
-  principalsOf,
-} from '@tidemark/core';
+import { type AclOperation, type AclResourceType, isInternalTopic } from '@tidemark/core';
 import type { Caller } from './caller.ts';
 
 /** The reason why a call is allowed or denied. `acl` is the deciding ACL, if there is one. */

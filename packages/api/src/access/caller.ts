@@ -1,6 +1,6 @@
 // The identity of a client. The protocol adapter determines it for each request.
 
-import { ANONYMOUS } from '@tidemark/core';
+import { ANONYMOUS } from '@tidemark/config';
 
 export interface Caller {
   readonly principal: string;

@@ -1,8 +1,9 @@
 // Applies the ACLs and quotas of a client to what brokers write for it later. Its Produce requests use the same ones.
 
+import type { Owner } from '@tidemark/codec';
 import { scramCredential, type Format } from '@tidemark/controller';
-import { failure, scramMechanisms, type Owner } from '@tidemark/core';
-import type { OwnerPolicy } from '@tidemark/runtime';
+import { failure, scramMechanisms } from '@tidemark/core';
+import type { OwnerPolicy } from '@tidemark/replica';
 import type { NodeContext } from '../node.ts';
 import type { Caller } from './caller.ts';
 import { refusalText } from './refusal-text.ts';

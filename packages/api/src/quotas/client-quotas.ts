@@ -2,10 +2,11 @@
 // quota receives `throttle_ms`. The broker also enforces the delay: it stops reading the client's streams and delays its fetches and unary
 // calls.
 
+import type { BrokerConfig } from '@tidemark/config';
 import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller';
-import { type BrokerConfig, type Clock, TidemarkError } from '@tidemark/core';
-import type { RequestMetrics } from '../ports.ts';
+import { type Clock, TidemarkError } from '@tidemark/core';
 import type { Caller } from '../access/caller.ts';
+import type { RequestMetrics } from '../ports.ts';
 import { findIpQuota, findQuota, type FoundQuota } from './quota-lookup.ts';
 import { TokenBucket } from './token-bucket.ts';
 

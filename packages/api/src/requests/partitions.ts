@@ -1,8 +1,8 @@
 // Validates requests that name partitions. Invalid names, ids, indexes, numbers above 2^53 - 1 and duplicate partitions are rejected with
 // individual errors, so that the rest of the code only handles valid branded values.
 
+import type { BrokerConfig } from '@tidemark/config';
 import {
-  type BrokerConfig,
   failure,
   type Failure,
   isFailure,
@@ -15,7 +15,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
-import type { PartitionAddress } from '@tidemark/runtime';
+import type { PartitionAddress } from '@tidemark/replica';
 
 /** The identifying fields of every partition message. */
 export interface WirePartition {

@@ -3,7 +3,7 @@
 
 import type { Clock } from '@tidemark/core';
 import { batchBaseOffset } from '@tidemark/record';
-import type { AppendObserver, FetchOutcome } from '@tidemark/runtime';
+import type { AppendObserver, FetchOutcome } from '@tidemark/replica';
 import type { Caller } from '../access/caller.ts';
 import { TrafficTable } from './traffic-table.ts';
 import type { TrafficRates } from './traffic-window.ts';

@@ -2,7 +2,8 @@
 // values from a table, and would skip a damaged part of its write-ahead log and apply the writes after it. Contract: a database that passes
 // contains the result of a prefix of its writes. The formats are those of LevelDB's doc/log_format.md and doc/table_format.md.
 
-import { decodeUtf8, DiskError, FieldReader, MalformedRecord, type Disk } from '@tidemark/core';
+import { FieldReader, MalformedRecord } from '@tidemark/codec';
+import { decodeUtf8, DiskError, type Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 

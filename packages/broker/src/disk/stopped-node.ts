@@ -6,32 +6,28 @@ import { cp, mkdir, mkdtemp, open, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { nodeCodecs } from '@tidemark/compression';
-import {
-  DiskError,
-  topicIdFromBytes,
-  type BrokerConfig,
-  type DirectoryLock,
-  type Failure,
-  type NodeId,
-} from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
+import { DiskError, topicIdFromBytes, type DirectoryLock, type Failure, type NodeId } from '@tidemark/core';
 import { LogFolder } from '@tidemark/log';
 import {
   checkMetaProperties,
+  METADATA_STORE_NAME,
+  readMetaProperties,
+  StartupError,
+  type MetaProperties,
+} from '@tidemark/node';
+import {
   isExcluded,
   METADATA_LOG_NAME,
-  METADATA_STORE_NAME,
   METADATA_TOPIC_ID,
   metadataLogConfig,
   planRecovery,
   readMetadataCopy,
-  readMetaProperties,
-  StartupError,
   storeRecovery,
   storeRejoin,
   type MetadataCopy,
-  type MetaProperties,
   type RecoveryPlan,
-} from '@tidemark/runtime';
+} from '@tidemark/quorum';
 import { NodeClock } from '../process/node-clock.ts';
 import { NodePrng } from '../process/node-prng.ts';
 import { LevelStore } from './level-store.ts';

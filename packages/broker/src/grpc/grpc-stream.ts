@@ -8,13 +8,8 @@ import {
   type OnDenied,
   type StreamDefinition,
 } from '@tidemark/api';
-import {
-  borrowMessages,
-  disableReadAhead,
-  MalformedRequest,
-  resetCall,
-  UndecodableRequest,
-} from '@tidemark/rpc';
+import { borrowMessages, disableReadAhead, resetCall, UndecodableRequest } from '@tidemark/grpc';
+import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';

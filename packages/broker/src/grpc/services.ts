@@ -28,7 +28,7 @@ import {
   transactionService,
   type HealthRegistry,
   type ServiceRegistration,
-} from '@tidemark/rpc';
+} from '@tidemark/grpc';
 import type { ProcessContext } from './grpc-context.ts';
 import { streamCall } from './grpc-stream.ts';
 import { unaryCall } from './unary-call.ts';

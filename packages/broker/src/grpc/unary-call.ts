@@ -9,7 +9,8 @@ import {
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
-import { grpcStatus, MalformedRequest, resetCall, UndecodableRequest } from '@tidemark/rpc';
+import { grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
+import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';

@@ -3,42 +3,38 @@
 
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
+import type { Logger } from 'pino';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
   type BrokerConfig,
   brokerListeners,
-  BufferPool,
-  type Clock,
   configuredName,
   hostAndPort,
   type Listener,
   listenerConfig,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { BufferPool, type Clock } from '@tidemark/core';
+import { defaultGrpcLimits, GrpcListener, type GrpcLimits, type ServiceRegistration } from '@tidemark/grpc';
+import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
 import {
   type ConnectionAcceptorOptions,
   type ConnectionLimits,
   type ConnectionThrottle,
-  defaultGrpcLimits,
-  GrpcListener,
   ReceiveMemory,
-  type GrpcLimits,
   type ListenerTls,
   type PeerConnection,
-  type ServiceRegistration,
   type TlsMaterial,
-} from '@tidemark/rpc';
-import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
-import type { Logger } from 'pino';
-import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
-import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
+} from '@tidemark/net';
+import { StartupError } from '@tidemark/node';
+import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { largestPeerMessageBytes } from '../network/peer-limits.ts';
 import { PeerListener } from '../network/peer-listener.ts';
-import type { SecurityMetrics } from '../metrics/security-metrics.ts';
+import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
 import { RefusalLog } from '../security/refusal-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';
-import { StartupError } from '@tidemark/runtime';
+import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 

@@ -2,8 +2,8 @@
 // can serve requests. `/readyz` is for supervisors, which stop the next node when this one is ready: it also requires that the node has
 // caught up.
 
-import type { HealthRegistry } from '@tidemark/rpc';
-import type { CatchUp } from '@tidemark/runtime';
+import type { HealthRegistry } from '@tidemark/grpc';
+import type { CatchUp } from '@tidemark/node';
 import type { HealthCheck, HealthReasons } from './http-listener.ts';
 
 export class Readiness {

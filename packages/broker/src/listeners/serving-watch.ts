@@ -2,8 +2,10 @@
 // The result goes to `Readiness` and from there to `/readyz` and grpc.health.v1. An election, or a controller that is unavailable for less
 // than the session timeout, does not change the result. Otherwise every election would mark all nodes as not ready.
 
-import type { BrokerConfig, Clock, Timer } from '@tidemark/core';
-import type { BrokerLifecycle, CatchUp, MetadataNode } from '@tidemark/runtime';
+import type { BrokerConfig } from '@tidemark/config';
+import type { Clock, Timer } from '@tidemark/core';
+import type { CatchUp } from '@tidemark/node';
+import type { BrokerLifecycle, MetadataNode } from '@tidemark/quorum';
 import type { Readiness } from './readiness.ts';
 
 export interface ServingWatchOptions {

@@ -2,7 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import type { LogDirSpace } from '@tidemark/api';
-import type { DiskStatus } from '@tidemark/runtime';
+import type { DiskStatus } from '@tidemark/node';
 import { logDirSpace } from '../disk/log-dir-space.ts';
 import { one, type AddGauge } from './gauge.ts';
 

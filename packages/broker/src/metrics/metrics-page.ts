@@ -3,8 +3,8 @@
 // list them without values.
 
 import type * as PromClientModule from 'prom-client';
+import type { TcpNetwork } from '@tidemark/net';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import type { TcpNetwork } from '../network/tcp-network.ts';
 import type { Readiness } from '../listeners/readiness.ts';
 import { addClusterGauges } from './cluster-gauges.ts';
 import { writeConsumerGroupMetrics } from './consumer-group-metrics.ts';
@@ -17,9 +17,9 @@ import { writePartitionMetrics } from './partition-metrics.ts';
 import { writePeerMetrics } from './peer-metrics.ts';
 import { addQuorumGauges } from './quorum-gauges.ts';
 import type { ReplicationMetrics } from './replication-metrics.ts';
-import type { StorageMetrics } from './storage-metrics.ts';
 import { addScheduleGauges } from './schedule-gauges.ts';
 import { addShareGauges } from './share-gauges.ts';
+import type { StorageMetrics } from './storage-metrics.ts';
 import { addTransactionGauges } from './transaction-gauges.ts';
 
 type PromClient = typeof PromClientModule;

@@ -1,6 +1,6 @@
 // Gauges for this node only: readiness, replicas, memory and disk space.
 
-import type { DiskStatus } from '@tidemark/runtime';
+import type { DiskStatus } from '@tidemark/node';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ReceiveMemories } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';

@@ -4,7 +4,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { NO_LEADER } from '@tidemark/controller';
-import type { ReplicaDescription } from '@tidemark/runtime';
+import type { ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { Exposition } from './exposition.ts';
 

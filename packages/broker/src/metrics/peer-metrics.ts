@@ -1,6 +1,6 @@
 // Metrics for the message queues to other nodes. There is one label value for each node that this node has sent messages to.
 
-import type { PeerQueue, TcpNetwork } from '../network/tcp-network.ts';
+import type { PeerQueue, TcpNetwork } from '@tidemark/net';
 import type { Exposition } from './exposition.ts';
 
 export function writePeerMetrics(page: Exposition, network: Pick<TcpNetwork, 'queues'>): void {

@@ -2,7 +2,7 @@
 // partition.
 
 import type { BrokerId } from '@tidemark/core';
-import type { IsrChange, ProduceStage, ReplicaObserver } from '@tidemark/runtime';
+import type { IsrChange, ProduceStage, ReplicaObserver } from '@tidemark/replica';
 import type { Exposition } from './exposition.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 

@@ -6,9 +6,10 @@
 
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { hostAndPort, TidemarkError, type BrokerConfig, type Clock } from '@tidemark/core';
 import type { Caller } from '@tidemark/api';
 import type { CallStream, Connection, Transport } from '@tidemark/client';
+import { hostAndPort, type BrokerConfig } from '@tidemark/config';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import {
   CallServer,
   Channel,
@@ -18,7 +19,7 @@ import {
   type CallHeaders,
   type CallOptions,
   type ServiceRegistration,
-} from '@tidemark/rpc';
+} from '@tidemark/grpc';
 import type { Listeners } from '../listeners/listeners.ts';
 import { callerHeaders } from '../security/forwarded-caller.ts';
 import { peerTlsOf } from './peer-network.ts';

@@ -1,7 +1,7 @@
 // Size limits for messages between nodes. The send queue and the receiving listener must accept every message that a leader can create,
 // regardless of the limits for clients. A rejected message would be recreated and rejected forever, and the follower would never catch up.
 
-import { brokerConfigs, type BrokerConfig } from '@tidemark/core';
+import { brokerConfigs, type BrokerConfig } from '@tidemark/config';
 
 const MIB = 1024 * 1024;
 /** Default limit for the queue to one node, in bytes. Larger messages raise it. */

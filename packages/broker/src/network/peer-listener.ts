@@ -6,7 +6,7 @@ import {
   type ConnectionAcceptorOptions,
   type PeerConnection,
   type TlsMaterial,
-} from '@tidemark/rpc';
+} from '@tidemark/net';
 
 export class PeerListener {
   readonly #acceptor: ConnectionAcceptor;

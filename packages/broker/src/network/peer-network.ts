@@ -1,31 +1,27 @@
 // Opens the network to the other nodes and serves the PEER listener. If it uses TLS, both sides check that the other one's certificate
 // belongs to a node. A client certificate from the same CA is not sufficient (in CVE-2018-1288, a client could pose as a broker).
 
-import {
-  isTls,
-  listenerConfig,
-  listenerProtocol,
-  type BrokerConfig,
-  type Clock,
-  type NodeId,
-} from '@tidemark/core';
+import type { Logger } from 'pino';
+import { isTls, listenerConfig, listenerProtocol, type BrokerConfig } from '@tidemark/config';
+import type { Clock, NodeId } from '@tidemark/core';
 import {
   plainAddress,
   secureConnection,
   subjectOf,
   type PeerConnection,
   type TlsConnectionOptions,
-} from '@tidemark/rpc';
-import type { NodePorts, PeerDirectory } from '@tidemark/runtime';
-import type { Logger } from 'pino';
+  identifyPeer,
+  TcpNetwork,
+  type TcpNetworkOptions,
+} from '@tidemark/net';
+import type { NodePorts } from '@tidemark/node';
+import type { PeerDirectory } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { nodeCheck } from '../security/certificate-principals.ts';
 import { RefusalLog } from '../security/refusal-log.ts';
-import { identifyPeer } from './identify-peer.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from './peer-limits.ts';
-import { TcpNetwork, type TcpNetworkOptions } from './tcp-network.ts';
 
 export interface PeerNetworkOptions {
   readonly config: BrokerConfig;

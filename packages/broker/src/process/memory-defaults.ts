@@ -2,7 +2,7 @@
 // Contract: an explicit setting never changes, no default grows, and the result passes the rules of the configuration.
 
 import { getHeapStatistics } from 'node:v8';
-import type { BrokerConfig } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
 import { memoryShareBytes } from './memory-limit.ts';
 import { memoryNeededBytes } from './memory-sizing.ts';
 

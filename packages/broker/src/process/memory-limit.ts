@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
-import type { BrokerConfig } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
 
 const ROOT = '/sys/fs/cgroup';
 

@@ -2,13 +2,15 @@
 // could kill a container under load without any message in the log.
 
 import { getHeapStatistics } from 'node:v8';
-import { type BrokerConfig, MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
-import { defaultCoordinatorLimits, defaultPeerRequestLimits } from '@tidemark/runtime';
 import type { Logger } from 'pino';
+import { maxHeldBytes } from '@tidemark/api';
+import type { BrokerConfig } from '@tidemark/config';
+import { defaultCoordinatorLimits } from '@tidemark/coordinators';
+import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
+import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { MAX_PAGES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
 import { memoryShareBytes } from './memory-limit.ts';
-import { maxHeldBytes } from '@tidemark/api';
 
 const MIB = 1024 * 1024;
 /** Memory for Node itself: code, threads, and freed buffers that have not been returned to the system yet. */
@@ -19,7 +21,7 @@ const METRICS_PAGE_BYTES = 2 * MIB;
 const OTHER_BROKERS = 2;
 
 /**
- * The maximum size of each part, in bytes, as explained in docs/operations.md, "Memory". Every new buffer with a limit must be added here.
+ * The maximum size of each part, in bytes, as explained in docs/operations/operations.md, "Memory". Every new buffer with a limit must be added here.
  */
 export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const requests = config.get('queued.max.request.bytes');
@@ -72,6 +74,6 @@ export function warnOfMemory(
   log.warn(
     { mib: inMib },
     `the memory limits of this node add up to ${Math.round(needBytes / MIB)} MiB, but only ${Math.round(haveBytes / MIB)} MiB are available: ` +
-      'it may run out of memory under load; lower the limits or add memory (docs/operations.md, "Memory")',
+      'it may run out of memory under load; lower the limits or add memory (docs/operations/operations.md, "Memory")',
   );
 }

@@ -1,8 +1,8 @@
 // Ends the process, also while its disk hangs. `process.exit` waits for the threads of Node's pool. If one of them is stuck in a system call,
 // the process would keep its sockets open without responding, and ignore further signals.
 
-import type { DiskStatus } from '@tidemark/runtime';
 import type { Logger } from 'pino';
+import type { DiskStatus } from '@tidemark/node';
 
 /** An operation that has stalled for this long may never return, in ms. */
 const STALLED_MS = 1_000;

@@ -8,17 +8,16 @@ import { setFlagsFromString } from 'node:v8';
 import {
   brokerConfigs,
   describeProblems,
-  DiskError,
   resolveConfig,
-  TidemarkError,
   type BrokerConfig,
   type ConfigInputs,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { DiskError, TidemarkError } from '@tidemark/core';
+import { StartupError } from '@tidemark/node';
 import { createLogger } from './logger.ts';
-import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
 import { withMemoryDefaults } from './memory-defaults.ts';
 import { ProcessExit } from './process-exit.ts';
-import { StartupError } from '@tidemark/runtime';
+import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
 
 export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onListening'> {
   /** Print one line of JSON on stdout when the node is ready: node id, cluster id and addresses by listener. */

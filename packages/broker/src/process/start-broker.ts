@@ -2,44 +2,37 @@
 // not read the environment, set exit codes or handle signals. This is up to the caller.
 
 import { join, resolve } from 'node:path';
-import {
-  brokerConfigWith,
-  type BrokerConfig,
-  type BrokerId,
-  type Clock,
-  type Disk,
-  type KeyValueStore,
-  type Prng,
-} from '@tidemark/core';
 import type { Tracer } from '@opentelemetry/api';
-import { HealthRegistry } from '@tidemark/rpc';
-import { nodeCodecs } from '@tidemark/compression';
-import { METADATA_STORE_NAME, nodeSettings, openNode, type DiskStatus } from '@tidemark/runtime';
 import type { Logger } from 'pino';
-import { FailureSignal } from './failure-signal.ts';
-import { Listeners } from '../listeners/listeners.ts';
+import { nodeCodecs } from '@tidemark/compression';
+import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
+import type { BrokerId, Clock, Disk, KeyValueStore, Prng } from '@tidemark/core';
+import { HealthRegistry } from '@tidemark/grpc';
+import type { TcpNetwork } from '@tidemark/net';
+import { METADATA_STORE_NAME, nodeSettings, openNode, type DiskStatus } from '@tidemark/node';
 import { LevelStore } from '../disk/level-store.ts';
 import { logDirSpace } from '../disk/log-dir-space.ts';
-import { createLogger } from './logger.ts';
-import { warnOfMemory } from './memory-sizing.ts';
+import { NodeDisk } from '../disk/node-disk.ts';
+import { PUBLIC_SERVICES } from '../grpc/services.ts';
+import { Listeners } from '../listeners/listeners.ts';
+import { Readiness } from '../listeners/readiness.ts';
+import { ServingWatch } from '../listeners/serving-watch.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
 import { ReplicationMetrics } from '../metrics/replication-metrics.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
 import { StorageMetrics } from '../metrics/storage-metrics.ts';
-import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
-import { NodeClock } from './node-clock.ts';
-import { ThreadBatchWorker } from './thread-batch-worker.ts';
-import { NodeDisk } from '../disk/node-disk.ts';
-import { NodePrng } from './node-prng.ts';
 import { PeerCalls } from '../network/peer-calls.ts';
 import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
-import type { TcpNetwork } from '../network/tcp-network.ts';
-import { Readiness } from '../listeners/readiness.ts';
 import { RequestServer } from '../request-server.ts';
 import { openTokenVerifier } from '../security/token-verifier.ts';
-import { ServingWatch } from '../listeners/serving-watch.ts';
-import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { registeredTracer, Tracing } from '../tracing.ts';
+import { FailureSignal } from './failure-signal.ts';
+import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
+import { createLogger } from './logger.ts';
+import { warnOfMemory } from './memory-sizing.ts';
+import { NodeClock } from './node-clock.ts';
+import { NodePrng } from './node-prng.ts';
+import { ThreadBatchWorker } from './thread-batch-worker.ts';
 
 export interface BrokerOptions {
   readonly config: BrokerConfig;

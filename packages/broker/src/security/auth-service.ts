@@ -1,18 +1,17 @@
 // AuthService: SCRAM authentication in two requests, which results in a token.
 
 import type { UntypedServiceImplementation } from '@grpc/grpc-js';
-import { userPrincipal, isScramMechanism } from '@tidemark/core';
+import type { Call, RequestDefinition } from '@tidemark/api';
+import { userPrincipal } from '@tidemark/config';
+import { isScramMechanism } from '@tidemark/core';
+import { authService, guardedService, type ServiceRegistration } from '@tidemark/grpc';
 import {
-  authService,
   errorDetail,
-  guardedService,
   type FinishAuthenticationRequestOutput,
   type FinishAuthenticationResponse,
-  type ServiceRegistration,
   type StartAuthenticationRequestOutput,
   type StartAuthenticationResponse,
-} from '@tidemark/rpc';
-import type { Call, RequestDefinition } from '@tidemark/api';
+} from '@tidemark/messages';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import { unaryCall } from '../grpc/unary-call.ts';
 import type { ScramLogins } from './scram-logins.ts';

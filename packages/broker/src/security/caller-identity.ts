@@ -2,11 +2,12 @@
 // identity provider. Listeners that require authentication reject unknown clients, except on open calls.
 
 import { status } from '@grpc/grpc-js';
-import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/core';
-import { CLIENT_ID_HEADER, plainAddress, subjectOf, type PeerConnection } from '@tidemark/rpc';
 import type { Caller } from '@tidemark/api';
-import type { AnyCall, Refusal } from './gated-services.ts';
+import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
+import { CLIENT_ID_HEADER } from '@tidemark/grpc';
+import { plainAddress, subjectOf, type PeerConnection } from '@tidemark/net';
 import { CertificatePrincipals } from './certificate-principals.ts';
+import type { AnyCall, Refusal } from './gated-services.ts';
 import type { TokenLogins } from './token-logins.ts';
 import type { TokenSession, TokenSessions } from './token-sessions.ts';
 

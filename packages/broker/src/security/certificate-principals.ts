@@ -7,7 +7,7 @@ import {
   principalsOf,
   userPrincipal,
   type BrokerConfig,
-} from '@tidemark/core';
+} from '@tidemark/config';
 
 /** Maps certificates to principals by the rules of a listener. */
 export class CertificatePrincipals {

@@ -2,8 +2,8 @@
 // is checked by `api`.
 
 import { status } from '@grpc/grpc-js';
-import type { BrokerConfig } from '@tidemark/core';
-import type { PeerConnection } from '@tidemark/rpc';
+import type { BrokerConfig } from '@tidemark/config';
+import type { PeerConnection } from '@tidemark/net';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { identification, type Identified } from './caller-identity.ts';
 import { rememberCaller } from './callers.ts';

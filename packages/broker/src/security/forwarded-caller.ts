@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Caller } from '@tidemark/api';
-import type { CallHeaders } from '@tidemark/rpc';
+import type { CallHeaders } from '@tidemark/grpc';
 import { rememberCaller } from './callers.ts';
 import type { Gate } from './gated-services.ts';
 

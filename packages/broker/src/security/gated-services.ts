@@ -1,7 +1,7 @@
 // Runs a gate before every RPC of a listener. The gate wraps the services when they are registered, so that no handler can bypass it.
 
 import type { ServerDuplexStream, ServerUnaryCall, status, UntypedHandleCall } from '@grpc/grpc-js';
-import type { ServiceRegistration } from '@tidemark/rpc';
+import type { ServiceRegistration } from '@tidemark/grpc';
 
 /** The common properties of all four gRPC call types. */
 export type AnyCall = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'metadata'> & object;

@@ -1,8 +1,8 @@
 // Opens a listener's TLS certificates according to its configuration.
 
-import { isTls, listenerConfig, listenerProtocol, type BrokerConfig } from '@tidemark/core';
-import { TlsMaterialError, type TlsFiles } from '@tidemark/rpc';
-import { StartupError } from '@tidemark/runtime';
+import { isTls, listenerConfig, listenerProtocol, type BrokerConfig } from '@tidemark/config';
+import { TlsMaterialError, type TlsFiles } from '@tidemark/net';
+import { StartupError } from '@tidemark/node';
 import { ReloadingTls, type ReloadingTlsOptions } from './reloading-tls.ts';
 
 function filesOf(config: BrokerConfig, listener: string): TlsFiles {

@@ -1,16 +1,5 @@
 // Builds a node's security components from its configuration and shares them between the gates of its listeners.
 
-import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
-import {
-  ANONYMOUS,
-  isSasl,
-  listenerProtocol,
-  scramMechanisms,
-  type Listener,
-  type ScramMechanism,
-} from '@tidemark/core';
-import type { KafkaService, SaslMechanisms } from '@tidemark/kafka';
-import { subjectOf, type ConnectionThrottle, type ServiceRegistration } from '@tidemark/rpc';
 import {
   aclAuthorizerOf,
   openToAll,
@@ -18,12 +7,18 @@ import {
   type BrokerContext,
   type OnDenied,
 } from '@tidemark/api';
+import { ANONYMOUS, isSasl, listenerProtocol, type Listener } from '@tidemark/config';
+import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
+import { scramMechanisms, type ScramMechanism } from '@tidemark/core';
+import type { ServiceRegistration } from '@tidemark/grpc';
+import type { KafkaService, SaslMechanisms } from '@tidemark/kafka';
+import { subjectOf, type ConnectionThrottle } from '@tidemark/net';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ConnectionOf } from '../listeners/listeners.ts';
 import { authRegistration } from './auth-service.ts';
 import { AuthenticationLimit } from './authentication-limit.ts';
-import { clientGate } from './client-gate.ts';
 import { CertificatePrincipals } from './certificate-principals.ts';
+import { clientGate } from './client-gate.ts';
 import { forwardedCallGate } from './forwarded-caller.ts';
 import { gatedServices } from './gated-services.ts';
 import { openDoors } from './open-doors.ts';

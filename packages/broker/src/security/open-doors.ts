@@ -1,7 +1,7 @@
 // Finds security gaps in a configuration that enables only part of the security features. The node logs them at startup. If security is
 // disabled completely, which is the default, nothing is reported.
 
-import { brokerListeners, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/core';
+import { brokerListeners, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 
 /** Returns messages for the log. */
 export function openDoors(config: BrokerConfig): readonly string[] {

@@ -3,7 +3,7 @@
 
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@tidemark/core';
-import { resetCall } from '@tidemark/rpc';
+import { resetCall } from '@tidemark/grpc';
 import type { AnyCall } from './gated-services.ts';
 import type { TokenSession, TokenSessions } from './token-sessions.ts';
 

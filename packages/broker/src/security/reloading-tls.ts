@@ -1,9 +1,9 @@
 // Reloads a listener's certificates when their files change. If the new files are unreadable or inconsistent (for example a new certificate
 // with the old key), the old certificates stay in use until a later attempt succeeds.
 
-import type { Clock, Timer } from '@tidemark/core';
-import { readTlsMaterial, subjectOf, TlsMaterialError, type TlsFiles, type TlsMaterial } from '@tidemark/rpc';
 import type { Logger } from 'pino';
+import type { Clock, Timer } from '@tidemark/core';
+import { readTlsMaterial, subjectOf, TlsMaterialError, type TlsFiles, type TlsMaterial } from '@tidemark/net';
 
 export interface ReloadingTlsOptions {
   readonly listener: string;

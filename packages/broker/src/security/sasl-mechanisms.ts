@@ -1,16 +1,10 @@
 // The SASL mechanisms of KAFKA listeners. PLAIN uses the same credentials as SCRAM: the broker runs the client's part of a SCRAM exchange
 // with the password that it received. The same limits and delays therefore apply. OAUTHBEARER verifies a JWT.
 
-import {
-  isScramMechanism,
-  TidemarkError,
-  userPrincipal,
-  type BrokerConfig,
-  type ErrorName,
-  type ScramMechanism,
-} from '@tidemark/core';
+import { userPrincipal, type BrokerConfig } from '@tidemark/config';
+import { isScramMechanism, TidemarkError, type ErrorName, type ScramMechanism } from '@tidemark/core';
 import type { SaslExchange, SaslLogin, SaslMechanisms } from '@tidemark/kafka';
-import { ScramClient } from '@tidemark/rpc';
+import { ScramClient } from '@tidemark/net';
 import { parseOauthbearerMessage } from './oauthbearer-message.ts';
 import type { FinishedExchange } from './scram-exchanges.ts';
 import type { RefusedLogin, ScramLogins } from './scram-logins.ts';

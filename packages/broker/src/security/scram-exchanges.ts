@@ -19,7 +19,7 @@ import {
   type ClientFirst,
   type ScramVerifier,
   type ServerExchange,
-} from '@tidemark/rpc';
+} from '@tidemark/net';
 
 /** Kafka's default number of iterations, used for decoys and by default for users. */
 const DECOY_ITERATIONS = 4096;

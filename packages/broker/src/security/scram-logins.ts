@@ -2,7 +2,8 @@
 // what was wrong.
 
 import type { ScramMechanism } from '@tidemark/core';
-import { errorDetail, parseClientFirst, ScramError, type WireError } from '@tidemark/rpc';
+import { errorDetail, type WireError } from '@tidemark/messages';
+import { parseClientFirst, ScramError } from '@tidemark/net';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import type { AuthenticationLimit } from './authentication-limit.ts';
 import type { RefusalLog } from './refusal-log.ts';

@@ -1,7 +1,7 @@
 // Authenticates users with a signed JWT for every protocol. The session ends when the token expires.
 
-import { userPrincipal } from '@tidemark/core';
-import { errorDetail } from '@tidemark/rpc';
+import { userPrincipal } from '@tidemark/config';
+import { errorDetail } from '@tidemark/messages';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import type { RefusedLogin, ScramLogins } from './scram-logins.ts';
 import type { TokenSession } from './token-sessions.ts';

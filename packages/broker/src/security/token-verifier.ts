@@ -1,9 +1,10 @@
 // Verifies the JWTs of OAUTHBEARER clients with the identity provider's public keys. The same rules apply to all protocols.
 
 import { fileURLToPath } from 'node:url';
-import { userPrincipal, type BrokerConfig, type Clock } from '@tidemark/core';
-import { StartupError } from '@tidemark/runtime';
 import type { Logger } from 'pino';
+import { userPrincipal, type BrokerConfig } from '@tidemark/config';
+import type { Clock } from '@tidemark/core';
+import { StartupError } from '@tidemark/node';
 import { JwksFile, JwksFileError } from './jwks-file.ts';
 
 export interface VerifiedToken {

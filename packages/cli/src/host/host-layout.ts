@@ -1,5 +1,6 @@
 // Derives the settings of each broker of a host from the one configuration. Pure. The first broker keeps the configured node ID, ports and
 // directory, so that a single node can grow into a host.
+import { join } from 'node:path';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
@@ -13,8 +14,7 @@ import {
   nodeRole,
   type BrokerConfig,
   type Listener,
-} from '@tidemark/core';
-import { join } from 'node:path';
+} from '@tidemark/config';
 import { CommandFailure } from '../exit.ts';
 
 export interface Machine {

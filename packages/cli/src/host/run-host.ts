@@ -1,11 +1,11 @@
 // Implements `tidemark server` with `host.brokers`: runs one process for each broker, restarts it if it exits, and serves the host's HTTP
 // listener. Contract: the command fails if the first broker cannot start, as a single node would. No broker outlives it.
-import { bindTo, createLogger, HttpListener, memoryLimitBytes } from '@tidemark/broker';
-import { brokerListeners, hostAndPort, type BrokerConfig } from '@tidemark/core';
-import { aborted } from '@tidemark/processes';
 import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
+import { bindTo, createLogger, HttpListener, memoryLimitBytes } from '@tidemark/broker';
+import { brokerListeners, hostAndPort, type BrokerConfig } from '@tidemark/config';
+import { aborted } from '@tidemark/launcher';
 import { write, type CommandContext } from '../command-context.ts';
 import { CommandFailure, exitCodes } from '../exit.ts';
 import { hostBrokers, type Machine } from './host-layout.ts';

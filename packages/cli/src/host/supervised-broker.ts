@@ -1,9 +1,10 @@
 // The process of one broker of a host: its command line, its share of the memory, and its restarts.
-import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
-import { backoffMs, parseProperties, type BrokerConfig } from '@tidemark/core';
-import { keepRunning, ServerProcess, type Listeners } from '@tidemark/processes';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
+import { parseProperties, type BrokerConfig } from '@tidemark/config';
+import { backoffMs } from '@tidemark/core';
+import { keepRunning, ServerProcess, type Listeners } from '@tidemark/launcher';
 import type { HostBroker } from './host-layout.ts';
 import type { MonitoredBroker } from './host-monitor.ts';
 

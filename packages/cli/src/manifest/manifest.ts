@@ -1,7 +1,7 @@
 // The manifest file for topics, ACLs and quotas, written by `tidemark topic export` and read by `tidemark topic apply`. The whole file is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
 import type { AclEntry, QuotaDescription } from '@tidemark/client';
-import { formatSetting, parseConfigValue, specOf, topicConfigs } from '@tidemark/core';
+import { formatSetting, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { checkAcl } from '../acl-entry.ts';
 import { usageFailure } from '../exit.ts';
 

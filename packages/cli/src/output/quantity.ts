@@ -1,5 +1,5 @@
 // Formats sizes, counts and durations, and parses those that command-line options accept.
-import { parseQuantity, similarQuantity } from '@tidemark/core';
+import { parseQuantity, similarQuantity } from '@tidemark/config';
 import { usageFailure } from '../exit.ts';
 
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;

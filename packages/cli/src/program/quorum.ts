@@ -80,7 +80,7 @@ function declareRecovery(host: Host, group: Command): void {
         'after',
         `
 Run it on one stopped controller, with that node's settings. The node becomes the only voter. Of another machine's directory,
-a copy of meta.properties, metadata and __cluster_metadata-0 is enough. See docs/quorum.md.
+a copy of meta.properties, metadata and __cluster_metadata-0 is enough. See docs/operations/quorum.md.
 
 Example:
   tidemark quorum recover -c node-1.properties /mnt/node-4 /mnt/node-5`,

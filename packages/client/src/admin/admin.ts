@@ -3,57 +3,20 @@
 // NOT_CONTROLLER.
 // Methods for one item throw its error. Methods for many items return an error for each.
 import { TidemarkError, type IsolationLevel } from '@tidemark/core';
-import { adminService, clusterService, errorFromDetail, logService, throwFromDetail } from '@tidemark/rpc';
+import { adminService, clusterService, errorFromDetail, logService, throwFromDetail } from '@tidemark/grpc';
 import type {
   DeleteRecordsResultOutput,
   ShareAcknowledgeResultOutput,
   DescribeProducersResultOutput,
   ErrorDetailOutput,
   GetMetadataRequest,
-} from '@tidemark/rpc';
-import { DeadLetterCalls } from './dead-letters.ts';
-import { GroupCalls } from './groups.ts';
-import { JobCalls } from './jobs.ts';
-import {
-  TransactionCalls,
-  type TransactionFilter,
-  type TransactionInfo,
-  type TransactionList,
-} from './transactions.ts';
-import type {
-  CommittedOffset,
-  GroupInfo,
-  GroupList,
-  GroupOutcome,
-  GroupStateName,
-  OffsetToCommit,
-  ShareGroupOffset,
-  ShareGroupStart,
-} from './group-types.ts';
-import { describeLogDirsOf, describeTrafficOf } from './load.ts';
-import type {
-  LogDirsDescription,
-  TrafficByGrouping,
-  TrafficDescription,
-  TrafficOptions,
-} from './load-types.ts';
-import { QuorumCalls } from './quorum.ts';
-import type {
-  ClusterHealth,
-  MetadataUpgrade,
-  MetadataUpgradeOptions,
-  MoveOptions,
-  NewVoter,
-  OngoingMove,
-  PartitionMove,
-  QuorumDescription,
-  AdminReadOptions,
-  VoterReference,
-} from './quorum-types.ts';
-import { ScheduleCalls } from './schedules.ts';
-import { SecurityCalls } from './security.ts';
-import { adminSettings, quorumWaitMs } from '../settings/admin-settings.ts';
-import type { AdminSettings } from '../settings/admin-settings.ts';
+} from '@tidemark/messages';
+import type { AdminConfigOptions } from '../generated/client-config.ts';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import { LeaderCalls } from '../metadata/leader-calls.ts';
+import { lookUpOffsets, type FoundOffset, type LookupSpec } from '../metadata/offset-lookup.ts';
+import { adminSettings, quorumWaitMs, type AdminSettings } from '../settings/admin-settings.ts';
+import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import type {
   ClusterDescription,
   ConfigAlteration,
@@ -74,21 +37,54 @@ import type {
   TopicDescription,
   TopicReference,
 } from './admin-types.ts';
-import { JobIdCalls } from './job-ids.ts';
 import { AnyBroker } from './any-broker.ts';
-import { wire } from '../settings/client-settings.ts';
-import type { AdminConfigOptions } from '../generated/client-config.ts';
-import type { ClientOptions, Wiring } from '../settings/client-settings.ts';
-import { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { lookUpOffsets } from '../metadata/offset-lookup.ts';
-import type { FoundOffset, LookupSpec } from '../metadata/offset-lookup.ts';
-import { partitionSituations } from './partition-situation.ts';
-import type { PartitionSituation } from './partition-situation.ts';
-import { describeReplicasOf } from './replica-descriptions.ts';
+import { DeadLetterCalls } from './dead-letters.ts';
+import type {
+  CommittedOffset,
+  GroupInfo,
+  GroupList,
+  GroupOutcome,
+  GroupStateName,
+  OffsetToCommit,
+  ShareGroupOffset,
+  ShareGroupStart,
+} from './group-types.ts';
+import { GroupCalls } from './groups.ts';
+import { JobIdCalls } from './job-ids.ts';
+import { JobCalls } from './jobs.ts';
+import type {
+  LogDirsDescription,
+  TrafficByGrouping,
+  TrafficDescription,
+  TrafficOptions,
+} from './load-types.ts';
+import { describeLogDirsOf, describeTrafficOf } from './load.ts';
 import type { PartitionOutcome } from './partition-outcome.ts';
+import { partitionSituations, type PartitionSituation } from './partition-situation.ts';
+import type {
+  ClusterHealth,
+  MetadataUpgrade,
+  MetadataUpgradeOptions,
+  MoveOptions,
+  NewVoter,
+  OngoingMove,
+  PartitionMove,
+  QuorumDescription,
+  AdminReadOptions,
+  VoterReference,
+} from './quorum-types.ts';
+import { QuorumCalls } from './quorum.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
+import { describeReplicasOf } from './replica-descriptions.ts';
+import { ScheduleCalls } from './schedules.ts';
+import { SecurityCalls } from './security.ts';
 import { describeShareRecordOf, type RecordReference, type ShareRecordInfo } from './share-records.ts';
+import {
+  TransactionCalls,
+  type TransactionFilter,
+  type TransactionInfo,
+  type TransactionList,
+} from './transactions.ts';
 
 export interface AdminOptions extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'default.api.timeout.ms': 10_000 }`. */

@@ -2,13 +2,13 @@
 // are retried on other brokers after retriable errors. A slow broker does not block a read, because further brokers are asked in
 // parallel. A change is sent to a broker that has just answered a read. It is retried only after NOT_CONTROLLER, because its outcome is
 // unknown after a broken connection.
-import { backoffMs, errorTable, hostAndPort, TidemarkError } from '@tidemark/core';
-import type { Timer } from '@tidemark/core';
-import { clusterService } from '@tidemark/rpc';
-import type { CallDefinition, ErrorDetailOutput } from '@tidemark/rpc';
+import { hostAndPort } from '@tidemark/config';
+import { backoffMs, errorTable, TidemarkError, type Timer } from '@tidemark/core';
+import { clusterService, type CallDefinition } from '@tidemark/grpc';
+import type { ErrorDetailOutput } from '@tidemark/messages';
+import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 
 /** An answer and the broker that sent it. It may carry an error if the time ran out. */
 export interface Answered<Answer> {

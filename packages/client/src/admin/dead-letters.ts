@@ -1,6 +1,8 @@
 // Implements `Admin.deadLetters`: which dead letters of a share group are still open, and resending or discarding them.
-import { DEAD_LETTER_TOPIC_CONFIG, type TidemarkError } from '@tidemark/core';
-import { errorFromDetail, logService, type ListDeadLettersResponseOutput } from '@tidemark/rpc';
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import type { TidemarkError } from '@tidemark/core';
+import { errorFromDetail, logService } from '@tidemark/grpc';
+import type { ListDeadLettersResponseOutput } from '@tidemark/messages';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';

@@ -1,9 +1,10 @@
 // Sends the same request to all brokers, a few at a time. An unresponsive broker only delays the result by its own deadline. It is
 // reported with its error instead of being omitted.
-import { hostAndPort, TidemarkError } from '@tidemark/core';
-import type { UnreachableBroker } from './admin-types.ts';
-import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import { hostAndPort } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import type { Connections } from '../connection/connections.ts';
+import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import type { UnreachableBroker } from './admin-types.ts';
 
 const CONCURRENCY = 8;
 

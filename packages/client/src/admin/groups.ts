@@ -2,8 +2,21 @@
 // brokers. Reads and idempotent changes are retried on retriable errors.
 import { TidemarkError } from '@tidemark/core';
 import { decodeAssignment, subscribedTopics } from '@tidemark/group';
-import { errorFromDetail, groupService, throwFromDetail } from '@tidemark/rpc';
-import type { GroupDescriptionOutput, RebalanceCauseOutput } from '@tidemark/rpc';
+import { errorFromDetail, groupService, throwFromDetail } from '@tidemark/grpc';
+import type { GroupDescriptionOutput, RebalanceCauseOutput } from '@tidemark/messages';
+import { committedOffset } from '../group/committed-offsets.ts';
+import {
+  CoordinatorCalls,
+  transportOf,
+  type Coordinator,
+  type CoordinatorCallOptions,
+} from '../group/coordinator-calls.ts';
+import { describedGroup } from '../group/described-group.ts';
+import { wireOffset } from '../group/offset-commits.ts';
+import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
+import type { AdminSettings } from '../settings/admin-settings.ts';
+import type { Wiring } from '../settings/client-settings.ts';
+import { askEveryBroker } from './every-broker.ts';
 import type {
   CommittedOffset,
   GroupInfo,
@@ -17,15 +30,6 @@ import type {
   ShareGroupOffset,
   ShareGroupStart,
 } from './group-types.ts';
-import { askEveryBroker } from './every-broker.ts';
-import type { AdminSettings } from '../settings/admin-settings.ts';
-import type { Wiring } from '../settings/client-settings.ts';
-import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
-import { committedOffset } from '../group/committed-offsets.ts';
-import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
-import type { Coordinator, CoordinatorCallOptions } from '../group/coordinator-calls.ts';
-import { describedGroup } from '../group/described-group.ts';
-import { wireOffset } from '../group/offset-commits.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 
 const CAUSES: Readonly<Partial<Record<RebalanceCauseOutput, RebalanceCauseName>>> = {

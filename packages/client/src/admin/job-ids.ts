@@ -1,8 +1,8 @@
 // Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
 import { inspect } from 'node:util';
 import { TidemarkError, type Clock } from '@tidemark/core';
+import { logService } from '@tidemark/grpc';
 import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
-import { logService } from '@tidemark/rpc';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { pause } from '../pause.ts';
 import type { Admin } from './admin.ts';

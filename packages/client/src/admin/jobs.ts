@@ -1,7 +1,8 @@
 // Implements `Admin.jobs`: the jobs of a queue, which is a topic and the share group with the same name.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
-import { logService, type ListJobsRequest } from '@tidemark/rpc';
+import { logService } from '@tidemark/grpc';
+import type { ListJobsRequest } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';

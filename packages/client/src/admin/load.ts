@@ -1,6 +1,9 @@
 // Collects traffic and log directories from all brokers and merges the answers.
-import { adminService, errorFromDetail } from '@tidemark/rpc';
-import type { TrafficEntryOutput } from '@tidemark/rpc';
+import { adminService, errorFromDetail } from '@tidemark/grpc';
+import type { TrafficEntryOutput } from '@tidemark/messages';
+import type { Connections } from '../connection/connections.ts';
+import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import { askEveryBroker } from './every-broker.ts';
 import type {
   LogDirInfo,
   LogDirsDescription,
@@ -10,9 +13,6 @@ import type {
   TrafficOrder,
   TrafficRates,
 } from './load-types.ts';
-import type { BrokerInfo } from '../metadata/cluster-info.ts';
-import type { Connections } from '../connection/connections.ts';
-import { askEveryBroker } from './every-broker.ts';
 
 const GROUPINGS = {
   topics: 'TRAFFIC_GROUPING_TOPIC',

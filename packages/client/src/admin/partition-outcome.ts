@@ -1,7 +1,7 @@
 // The result of a request for one of its partitions.
 
 import type { TidemarkError } from '@tidemark/core';
-import { errorFromDetail } from '@tidemark/rpc';
+import { errorFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 export interface PartitionOutcome extends TopicPartition {

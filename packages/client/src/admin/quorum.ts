@@ -8,8 +8,13 @@ import {
   quorumService,
   grpcStatusOf,
   throwFromDetail,
-} from '@tidemark/rpc';
-import type { QuorumReplicaOutput, QuorumRoleOutput } from '@tidemark/rpc';
+} from '@tidemark/grpc';
+import type { QuorumReplicaOutput, QuorumRoleOutput } from '@tidemark/messages';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import { quorumWaitMs, type AdminSettings } from '../settings/admin-settings.ts';
+import type { ClusterDescription } from './admin-types.ts';
+import type { AnyBroker } from './any-broker.ts';
+import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 import type {
   ClusterHealth,
   HealthReasonInfo,
@@ -27,12 +32,6 @@ import type {
   AdminReadOptions,
   VoterReference,
 } from './quorum-types.ts';
-import { quorumWaitMs } from '../settings/admin-settings.ts';
-import type { AdminSettings } from '../settings/admin-settings.ts';
-import type { ClusterDescription } from './admin-types.ts';
-import type { AnyBroker } from './any-broker.ts';
-import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 
 /** `QUORUM_ROLE_LEADER` -> `leader`. A value from a newer version becomes `unknown`. */
 function nameOf<T extends string>(value: string, prefix: string, names: readonly T[]): T | 'unknown' {

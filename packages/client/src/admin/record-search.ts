@@ -1,8 +1,8 @@
 // Lets the leader of a partition search for records, so that the client need not read all of them.
 import type { IsolationLevel } from '@tidemark/core';
+import { logService } from '@tidemark/grpc';
+import type { SearchRecordsResponseOutput } from '@tidemark/messages';
 import type { RecordHeader } from '@tidemark/record';
-import { logService } from '@tidemark/rpc';
-import type { SearchRecordsResponseOutput } from '@tidemark/rpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { wireIsolationLevel } from '../metadata/offset-lookup.ts';

@@ -1,10 +1,10 @@
 // Collects the state of replicas from the brokers that host them.
 import { partitionName } from '@tidemark/core';
-import { adminService, errorFromDetail } from '@tidemark/rpc';
-import type { FollowingStateOutput, ReplicaDescriptionOutput } from '@tidemark/rpc';
-import type { ReplicaInfo, ReplicasDescription, ReplicaStanding } from './admin-types.ts';
-import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import { adminService, errorFromDetail } from '@tidemark/grpc';
+import type { FollowingStateOutput, ReplicaDescriptionOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
+import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import type { ReplicaInfo, ReplicasDescription, ReplicaStanding } from './admin-types.ts';
 import { askEveryBroker } from './every-broker.ts';
 
 const STATES: Readonly<

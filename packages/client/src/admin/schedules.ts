@@ -2,8 +2,8 @@
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
-import { scheduleService } from '@tidemark/rpc';
-import type { ScheduleChangeOutput, ScheduleContent, ScheduleContentOutput } from '@tidemark/rpc';
+import { scheduleService } from '@tidemark/grpc';
+import type { ScheduleChangeOutput, ScheduleContent, ScheduleContentOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';

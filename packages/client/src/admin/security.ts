@@ -2,7 +2,8 @@
 // password.
 import { randomBytes } from 'node:crypto';
 import { TidemarkError, type ScramMechanism } from '@tidemark/core';
-import { scramKeysOf, securityService, throwFromDetail } from '@tidemark/rpc';
+import { securityService, throwFromDetail } from '@tidemark/grpc';
+import { scramKeysOf } from '@tidemark/net';
 import type { AnyBroker } from './any-broker.ts';
 
 export interface UserCredential {

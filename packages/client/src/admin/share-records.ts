@@ -1,6 +1,6 @@
 // Asks the leader of a partition for the state of a record in a share group.
-import { logService, throwFromDetail } from '@tidemark/rpc';
-import type { ShareDescribeRecordsResultOutput, ShareRecordState as WireState } from '@tidemark/rpc';
+import { logService, throwFromDetail } from '@tidemark/grpc';
+import type { ShareDescribeRecordsResultOutput, ShareRecordState as WireState } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 

@@ -1,7 +1,7 @@
 // Converts what brokers list into jobs.
 import { decodeUtf8 } from '@tidemark/core';
+import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
 import { JOB_ID_HEADER, readDeadLetterHeaders } from '@tidemark/record';
-import type { JobState as WireState, ListedJobOutput } from '@tidemark/rpc';
 import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
 
 type Partition = Omit<JobLocation, 'offset'>;

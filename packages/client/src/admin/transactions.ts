@@ -1,15 +1,15 @@
 // Implements Admin's methods for transactions. Requests go to the coordinator of the transactional ID, except for the list, which is
 // collected from all brokers.
 import { TidemarkError } from '@tidemark/core';
-import { logService, throwFromDetail, transactionService } from '@tidemark/rpc';
-import type { UnreachableBroker } from './admin-types.ts';
-import { askEveryBroker } from './every-broker.ts';
+import { logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import { describeTransaction, endTransaction } from '../transaction/transaction-calls.ts';
 import { findTransactionCoordinator } from '../transaction/transaction-coordinator.ts';
+import type { UnreachableBroker } from './admin-types.ts';
+import { askEveryBroker } from './every-broker.ts';
 
 export type TransactionStateName =
   | 'Empty'

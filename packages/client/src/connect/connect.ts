@@ -1,7 +1,8 @@
 // `connect()`: queues, topics and transactions with safe defaults and without a setup step. A layer over the producer and the consumers.
 import process from 'node:process';
 import { inspect } from 'node:util';
-import { clientConfigs, TidemarkError } from '@tidemark/core';
+import { clientConfigs } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { configOf, type ClientOptions } from '../settings/client-settings.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';

@@ -1,7 +1,8 @@
 // Brokers list only the dead jobs in the current dead-letter topic of a queue, so the option `deadLetterTopic` does not replace a topic that has some.
 // That is a warning and no error, because a deployment must still add and process jobs, and be able to close the dead ones.
 import process from 'node:process';
-import { DEAD_LETTER_TOPIC_CONFIG, TidemarkError } from '@tidemark/core';
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import type { Provisioner } from './provisioner.ts';
 
 /** Resolves with `wanted`, unless that could hide dead jobs in `current`. */

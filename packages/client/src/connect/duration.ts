@@ -1,6 +1,7 @@
 // Durations in the options of `connect()`.
 import { inspect } from 'node:util';
-import { parseQuantity, similarQuantity, TidemarkError } from '@tidemark/core';
+import { parseQuantity, similarQuantity } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 
 /** Milliseconds, or a number with one of the units `ms`, `s`, `m`, `h`, `d` and `w`, such as `'10s'`. */
 export type Duration = number | string;

@@ -5,8 +5,8 @@ import {
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
-  TidemarkError,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { pause } from '../pause.ts';
 import { MAX_PREFETCH_WAIT_MS } from '../queue/prefetch-window.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';

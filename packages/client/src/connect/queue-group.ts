@@ -1,6 +1,6 @@
 // The settings of the share group behind a queue. Options of the application replace what the group has. Defaults apply only where it has nothing,
 // so they undo neither the options of another process nor the changes of an operator.
-import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/core';
+import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/config';
 import { chooseDeadLetterTopic } from './dead-letter-topic.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { isDenied, type Provisioner, type Settings } from './provisioner.ts';

@@ -1,13 +1,8 @@
 // Makes the topics of queues keep unfinished jobs. If that cannot be set, the queue still works, and the process gets a warning. A topic loses the
 // setting when it is recreated or its group is deleted. No response shows the latter, so a check follows each use of the queue.
 import process from 'node:process';
-import {
-  RETENTION_GROUPS_CONFIG,
-  retentionGroupsOf,
-  TidemarkError,
-  type Clock,
-  type Timer,
-} from '@tidemark/core';
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
 

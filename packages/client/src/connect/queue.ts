@@ -1,15 +1,13 @@
 // A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
+import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
-import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
-import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
-import type { Receipt } from '../producer/receipt.ts';
 import { settledWithin } from '../pause.ts';
+import type { Receipt } from '../producer/receipt.ts';
 import { knownProperties, requireKnown, type PropertyCheck } from '../settings/known-properties.ts';
-import { DataFormat, type FormatOptions } from './data-format.ts';
-import { durationMs, type Duration } from './duration.ts';
 import {
   requireDeadLetterTopic,
   requireHandler,
@@ -17,6 +15,8 @@ import {
   requireText,
   requireWhole,
 } from './argument-checks.ts';
+import { DataFormat, type FormatOptions } from './data-format.ts';
+import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, resultOf } from './job-results.ts';
 import { once } from './provisioner.ts';
@@ -209,7 +209,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the next
-   * time. See docs/schedules.md for the expressions.
+   * time. See docs/guides/schedules.md for the expressions.
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {

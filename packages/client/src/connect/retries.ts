@@ -1,5 +1,6 @@
 // How queues and processors of topics repeat a failed attempt.
-import { TidemarkError, type RetryPolicy } from '@tidemark/core';
+import type { RetryPolicy } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { durationMs, type Duration } from './duration.ts';
 
 export interface RetryOptions {

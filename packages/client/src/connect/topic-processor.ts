@@ -2,7 +2,8 @@
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
 // for its next attempt stops only its own partition. Attempts outlast the process; see offset-notes.ts.
-import { MAX_TIMER_MS, retryDelayMs, TidemarkError, type RetryPolicy } from '@tidemark/core';
+import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
+import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';

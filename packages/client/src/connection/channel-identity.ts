@@ -1,9 +1,9 @@
 // Builds TLS and SASL credentials from the client's settings. Files are read at startup, so that a missing file fails at once, and again
 // for each connection, so that renewed certificates take effect without a restart.
-import { TidemarkError, isSasl, isTls, saslLogin } from '@tidemark/core';
-import type { ClientConfig } from '@tidemark/core';
-import { TlsMaterialError, readTlsMaterial, tlsCredentials } from '@tidemark/rpc';
-import type { ChannelOptions, TlsFiles, TlsMaterial } from '@tidemark/rpc';
+import { isSasl, isTls, saslLogin, type ClientConfig } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { tlsCredentials, type ChannelOptions } from '@tidemark/grpc';
+import { TlsMaterialError, readTlsMaterial, type TlsFiles, type TlsMaterial } from '@tidemark/net';
 
 /** Returns the client id, login and credentials to present to brokers. */
 export function channelIdentity(

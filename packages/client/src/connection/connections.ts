@@ -1,7 +1,6 @@
 // Connections of a client: one per address, created on first use and shared. `close` closes all of them.
-import { TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
-import type { CallDefinition, CallOptions } from '@tidemark/rpc';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { CallDefinition, CallOptions } from '@tidemark/grpc';
 import { FirstContact } from './first-contact.ts';
 import type { Connection, Transport } from './transport.ts';
 

@@ -1,10 +1,8 @@
 // Detects that no broker can be reached. After the first answer from a broker, the client waits through outages. Before that, a wrong
 // address is more likely than an outage: if no address in `brokers` accepts a gRPC connection, all waiting calls fail with the cause for
 // each address. An address that accepts connections but is slow is never reported.
-import { TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
-import { grpcStatusOf, USE_GRPC_LISTENER } from '@tidemark/rpc';
-import type { AddressFinding, AddressState } from '@tidemark/rpc';
+import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { grpcStatusOf, USE_GRPC_LISTENER, type AddressFinding, type AddressState } from '@tidemark/grpc';
 
 export interface UnreachableAddress {
   /** `host:port`. */

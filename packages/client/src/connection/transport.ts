@@ -3,8 +3,13 @@
 //
 // Contract of a connection: all calls to an address share it, requests of a stream arrive in order, and every call ends. A failed call
 // rejects with (or emits) a `TidemarkError`, or an error with a gRPC status that `errorFromStatus` translates.
-import { Channel } from '@tidemark/rpc';
-import type { AddressFinding, CallDefinition, CallOptions, ChannelOptions } from '@tidemark/rpc';
+import {
+  Channel,
+  type AddressFinding,
+  type CallDefinition,
+  type CallOptions,
+  type ChannelOptions,
+} from '@tidemark/grpc';
 
 /** A bidirectional stream. Ends with exactly one 'error' or 'end' event. It has no deadline, so the caller must monitor it. */
 export interface CallStream<Request, Answer> {

@@ -1,15 +1,14 @@
 // The fetch stream to one broker. The client tells the broker which partitions to push and grants credit in bytes. Changes made in the
 // same task are sent as one message, and credit is returned in larger portions to save messages. A broker without new records is silent,
 // as is a frozen or disconnected one, so it is probed after a period of silence.
-import { partitionName, TidemarkError } from '@tidemark/core';
-import type { Clock, IsolationLevel, Timer } from '@tidemark/core';
-import { errorFromStatus, logService } from '@tidemark/rpc';
+import { partitionName, TidemarkError, type Clock, type IsolationLevel, type Timer } from '@tidemark/core';
+import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
   FetchPartition,
   FetchPartitionResultOutput,
   FetchStreamRequest,
   FetchStreamResponseOutput,
-} from '@tidemark/rpc';
+} from '@tidemark/messages';
 import type { CallStream, Connection } from '../connection/transport.ts';
 import { wireIsolationLevel } from '../metadata/offset-lookup.ts';
 

@@ -1,8 +1,9 @@
 // Fetches all assigned partitions from their leaders and hands out the batches. Event-driven: each `reconcile` pass moves every partition
 // one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from the leader. After any
 // failure, fetching resumes after the last record that arrived.
-import { backoffMs, DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
+import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { failureFromDetail } from '@tidemark/grpc';
+import type { FetchPartitionResultOutput } from '@tidemark/messages';
 import {
   AbortedFilter,
   batchCrcIsValid,
@@ -14,25 +15,22 @@ import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
 } from '@tidemark/record';
-import { failureFromDetail } from '@tidemark/rpc';
-import type { FetchPartitionResultOutput } from '@tidemark/rpc';
-import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { Connections } from '../connection/connections.ts';
+import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
+import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
+import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import { LeaderPause } from '../metadata/leader-pause.ts';
+import type { OffsetSpec } from '../metadata/offset-lookup.ts';
+import { provesMetadataStale } from '../metadata/stale-metadata.ts';
+import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerMetrics } from './consumer-metrics.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
-import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
 import { FetchConnection } from './fetch-connection.ts';
-import { LeaderPause } from '../metadata/leader-pause.ts';
-import { PartitionErrors, isOfTopic } from './partition-errors.ts';
-import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ResumedTruncation } from './log-truncation.ts';
-import type { OffsetSpec } from '../metadata/offset-lookup.ts';
-import { PositionKeeper } from './position-keeper.ts';
-import type { CommittedLookup } from './position-keeper.ts';
+import { PartitionErrors, isOfTopic } from './partition-errors.ts';
+import { PositionKeeper, type CommittedLookup } from './position-keeper.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
-import { provesMetadataStale } from '../metadata/stale-metadata.ts';
 
 export interface FetcherOptions {
   readonly settings: ConsumerSettings;

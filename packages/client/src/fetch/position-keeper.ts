@@ -1,17 +1,20 @@
 // Manages the positions of partitions: looks them up, resets them if they are invalid or the topic was replaced, and validates them after
 // a leader change (KIP-320). Results for an outdated position are ignored.
 import { TidemarkError } from '@tidemark/core';
-import { logService } from '@tidemark/rpc';
-import type { OffsetForLeaderEpochResultOutput } from '@tidemark/rpc';
-import type { ConsumerPartition } from './consumer-partition.ts';
-import type { ConsumerSettings } from '../settings/consumer-settings.ts';
-import type { UnreadDeletion } from './deleted-records.ts';
-import { LogTruncationError } from './log-truncation.ts';
-import type { LogTruncation, ResumedTruncation } from './log-truncation.ts';
-import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import { logService } from '@tidemark/grpc';
+import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { lookUpOffsets } from '../metadata/offset-lookup.ts';
-import type { FoundOffset, LookupSpec, OffsetSpec } from '../metadata/offset-lookup.ts';
+import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import {
+  lookUpOffsets,
+  type FoundOffset,
+  type LookupSpec,
+  type OffsetSpec,
+} from '../metadata/offset-lookup.ts';
+import type { ConsumerSettings } from '../settings/consumer-settings.ts';
+import type { ConsumerPartition } from './consumer-partition.ts';
+import type { UnreadDeletion } from './deleted-records.ts';
+import { LogTruncationError, type LogTruncation, type ResumedTruncation } from './log-truncation.ts';
 
 /** Looks up the group's committed offset; undefined if there is none. `leaderEpoch` is -1 if unknown. */
 export type CommittedLookup = (

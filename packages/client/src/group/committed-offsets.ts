@@ -1,10 +1,10 @@
 // Fetches the group's committed offsets from its coordinator. Lookups made in the same task share one request.
 import { TidemarkError } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
-import type { CommittedOffsetOutput } from '@tidemark/rpc';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
+import type { CommittedOffsetOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
 import { nameOf } from './assignment.ts';
+import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
 
 export interface CommittedOffset extends TopicPartition {
   /** Offset of the next record to read. */

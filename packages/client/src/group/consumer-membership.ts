@@ -3,8 +3,8 @@
 //
 // Contract: that of `Membership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
 import { backoffMs, TidemarkError } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
-import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/rpc';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
+import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { Interrupted, pause, unlessAborted } from '../pause.ts';
 import { nameOf, without } from './assignment.ts';

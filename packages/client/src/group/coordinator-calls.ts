@@ -1,11 +1,10 @@
 // Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any broker, and again when it has moved or does not answer.
 // Retriable errors are retried with backoff until the deadline or abort. All other answers are returned to the caller.
-import { backoffMs, type BackoffRange, TidemarkError } from '@tidemark/core';
-import type { Clock, ErrorName } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
-import type { CallDefinition, CallOptions, CoordinatorOutput, ErrorDetailOutput } from '@tidemark/rpc';
-import type { Wiring } from '../settings/client-settings.ts';
+import { backoffMs, type BackoffRange, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import { errorFromDetail, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import type { CoordinatorOutput, ErrorDetailOutput } from '@tidemark/messages';
 import { pause } from '../pause.ts';
+import type { Wiring } from '../settings/client-settings.ts';
 
 /** Sends requests to an address. */
 export interface GroupTransport {

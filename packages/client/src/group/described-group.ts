@@ -1,7 +1,7 @@
 // Asks the coordinator of a group for its state.
 import { TidemarkError } from '@tidemark/core';
-import { groupService } from '@tidemark/rpc';
-import type { GroupDescriptionOutput } from '@tidemark/rpc';
+import { groupService } from '@tidemark/grpc';
+import type { GroupDescriptionOutput } from '@tidemark/messages';
 import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
 
 /** With the error of the group, unless it is retriable. Those errors are retried, see `CoordinatorCalls.call`. */

@@ -1,8 +1,7 @@
 // Sends heartbeats to the coordinator and learns about rebalances. Only one request is in flight at a time. A request without an answer
 // times out early enough for another attempt within the session timeout.
-import { TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
+import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { GroupSettings } from '../settings/consumer-settings.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
 import type { MemberIdentity } from './member-identity.ts';

@@ -2,18 +2,19 @@
 // sync. Rejects with the first non-retriable error. `Membership` decides how to continue.
 import { TidemarkError, MAX_TIMER_MS } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
-import type { JoinGroupResponseOutput } from '@tidemark/rpc';
-import type { GroupSettings } from '../settings/consumer-settings.ts';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
+import type { JoinGroupResponseOutput } from '@tidemark/messages';
 import { unlessAborted } from '../pause.ts';
+import type { GroupSettings } from '../settings/consumer-settings.ts';
 import {
   assignedPartitions,
   computeAssignments,
   joinProtocols,
   subscriptionsOf,
   topicsOf,
+  type AssignedPartition,
+  type Ownership,
 } from './assignment.ts';
-import type { AssignedPartition, Ownership } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
 import { standingAssignment } from './standing-assignment.ts';
 import type { Subscription } from './subscription.ts';

@@ -3,20 +3,17 @@
 //
 // Contract: before a member joins, the application has released all records of lost partitions and, with the eager protocol, all records.
 // Retriable errors are retried with backoff. Any other error ends the membership and is reported once.
-import { backoffMs, TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
-import { groupService } from '@tidemark/rpc';
-import type { GroupSettings } from '../settings/consumer-settings.ts';
+import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
+import { groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { Interrupted, pause, unlessAborted } from '../pause.ts';
-import { nameOf, without } from './assignment.ts';
-import type { AssignedPartition } from './assignment.ts';
+import type { GroupSettings } from '../settings/consumer-settings.ts';
+import { nameOf, without, type AssignedPartition } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
 import type { GroupEvent } from './group-events.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { JoinRound } from './join-round.ts';
-import { NO_MEMBER } from './member-identity.ts';
-import type { MemberIdentity } from './member-identity.ts';
+import { NO_MEMBER, type MemberIdentity } from './member-identity.ts';
 import type { Subscription } from './subscription.ts';
 import { surrenderAll } from './surrender-all.ts';
 

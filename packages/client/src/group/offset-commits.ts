@@ -2,12 +2,11 @@
 // current request are merged and keep the last offset of each partition. Committing after each record thus costs one request per round
 // trip. Each attempt uses the member's current identity. It only includes partitions that the member has owned since the call, because
 // others may have read further in the meantime.
-import { backoffMs, TidemarkError } from '@tidemark/core';
-import type { Clock, ErrorName } from '@tidemark/core';
-import { errorFromDetail, groupService, transactionService } from '@tidemark/rpc';
-import type { GroupSettings } from '../settings/consumer-settings.ts';
+import { backoffMs, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import { errorFromDetail, groupService, transactionService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { pause } from '../pause.ts';
+import type { GroupSettings } from '../settings/consumer-settings.ts';
 import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
 import { nameOf } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';

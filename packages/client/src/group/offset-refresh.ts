@@ -4,9 +4,8 @@
 //
 // Contract: while running, it reports the assigned partitions at the interval that the coordinator requests, without changing any
 // offsets. A recurring error is reported only once.
-import { DeadlineTimer, TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/rpc';
+import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { nameOf } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';

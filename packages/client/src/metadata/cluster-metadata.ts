@@ -2,14 +2,25 @@
 // for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. While a leader is in doubt, the
 // client also watches one broker for changes and polls the others. Brokers that recently failed to answer are asked last. A partition
 // never returns to an older leader epoch (KIP-320).
-import { backoffMs, type BackoffRange, partitionName, TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
-import { clusterService, errorFromDetail } from '@tidemark/rpc';
-import type { RequestOf, ResponseOf } from '@tidemark/rpc';
+import {
+  backoffMs,
+  type BackoffRange,
+  partitionName,
+  TidemarkError,
+  type Clock,
+  type Timer,
+} from '@tidemark/core';
+import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
 import { BrokerAddresses } from './broker-addresses.ts';
-import { checkPartitionNumber } from './cluster-info.ts';
-import type { BrokerInfo, Leader, PartitionInfo, TopicInfo, TopicPartition } from './cluster-info.ts';
+import {
+  checkPartitionNumber,
+  type BrokerInfo,
+  type Leader,
+  type PartitionInfo,
+  type TopicInfo,
+  type TopicPartition,
+} from './cluster-info.ts';
 import { KnownTopics, type AnsweredPartition, type LeaderHint, type TopicAnswer } from './known-topics.ts';
 import { MetadataWatch } from './metadata-watch.ts';
 import { TrackedTopics } from './tracked-topics.ts';

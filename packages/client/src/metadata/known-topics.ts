@@ -1,8 +1,7 @@
 // The topics in the client's metadata, and the errors of those that brokers do not describe. A partition never returns to an older leader
 // epoch (KIP-320). Synchronous.
 import { TidemarkError } from '@tidemark/core';
-import { errorFromDetail } from '@tidemark/rpc';
-import type { clusterService, ResponseOf } from '@tidemark/rpc';
+import { errorFromDetail, type clusterService, type ResponseOf } from '@tidemark/grpc';
 import type { TopicInfo } from './cluster-info.ts';
 
 export type TopicAnswer = ResponseOf<typeof clusterService.GetMetadata>['topics'][number];

@@ -1,15 +1,14 @@
 // Requests that only a partition's leader can answer: offset lookups, epoch end offsets and record deletion. Groups partitions by leader
 // and retries with backoff on retriable errors until the timeout. When a new leader becomes known, the client retries at once and no
 // longer waits for the old leader, which may be frozen.
-import { backoffMs, type BackoffRange, partitionName, TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
-import { errorFromDetail } from '@tidemark/rpc';
-import type { ErrorDetailOutput } from '@tidemark/rpc';
+import { backoffMs, type BackoffRange, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { errorFromDetail } from '@tidemark/grpc';
+import type { ErrorDetailOutput } from '@tidemark/messages';
+import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
+import type { Connection } from '../connection/transport.ts';
 import type { TopicPartition } from './cluster-info.ts';
 import type { ClusterMetadata } from './cluster-metadata.ts';
-import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
 import { provesMetadataStale } from './stale-metadata.ts';
-import type { Connection } from '../connection/transport.ts';
 
 interface PartitionAnswer extends TopicPartition {
   readonly error: ErrorDetailOutput | null;

@@ -2,8 +2,7 @@
 // them. It only supplements the polling by `ClusterMetadata`, because a broker that is cut off from the controllers sends nothing until
 // its session expires.
 import { backoffMs, type Clock, type Timer } from '@tidemark/core';
-import { clusterService } from '@tidemark/rpc';
-import type { CallDefinition, RequestOf, ResponseOf } from '@tidemark/rpc';
+import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import type { Connections } from '../connection/connections.ts';
 import type { CallStream } from '../connection/transport.ts';
 

@@ -1,10 +1,9 @@
 // Asks partition leaders to resolve positions to offsets: the start, the end, or the first record at or after a timestamp.
-import { partitionName, TidemarkError } from '@tidemark/core';
-import type { IsolationLevel } from '@tidemark/core';
-import { logService } from '@tidemark/rpc';
-import type { IsolationLevel as IsolationLevelWire, ListOffsetsResultOutput } from '@tidemark/rpc';
-import type { LeaderCalls } from './leader-calls.ts';
+import { partitionName, TidemarkError, type IsolationLevel } from '@tidemark/core';
+import { logService } from '@tidemark/grpc';
+import type { IsolationLevel as IsolationLevelWire, ListOffsetsResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from './cluster-info.ts';
+import type { LeaderCalls } from './leader-calls.ts';
 
 /**
  * A position in a partition. 'end' is the offset after the last record that can be read: the high watermark, or the last stable offset with

@@ -1,15 +1,22 @@
 // Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what would be lost, and what to
 // do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not answer. Candidates are in the
-// controller's order (packages/controller/src/partition-change.ts).
+// controller's order (packages/controller/src/partitions/partition-change.ts).
 import type { PartitionSituation } from '../admin/partition-situation.ts';
-import { explainReplica, knownHighWatermark } from './explained-replica.ts';
-import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
-import { candidatesOf } from './leader-candidates.ts';
-import type { LeaderCandidate } from './leader-candidates.ts';
-import { nextSteps } from './next-steps.ts';
-import type { NextStep } from './next-steps.ts';
-import { acksAllReasons, acksOneReasons, partitionState } from './partition-state.ts';
-import type { PartitionState, Writability } from './partition-state.ts';
+import {
+  explainReplica,
+  knownHighWatermark,
+  type ExplainedReplica,
+  type KnownHighWatermark,
+} from './explained-replica.ts';
+import { candidatesOf, type LeaderCandidate } from './leader-candidates.ts';
+import { nextSteps, type NextStep } from './next-steps.ts';
+import {
+  acksAllReasons,
+  acksOneReasons,
+  partitionState,
+  type PartitionState,
+  type Writability,
+} from './partition-state.ts';
 
 export type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 export type { CandidateLoss, LeaderCandidate } from './leader-candidates.ts';

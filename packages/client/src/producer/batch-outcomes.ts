@@ -1,20 +1,24 @@
 // Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or new sequence numbers.
 // Synchronous and free of I/O.
-import { backoffMs, invariant, partitionName, TidemarkError } from '@tidemark/core';
-import type { Clock, ErrorName } from '@tidemark/core';
-import { failureFromDetail } from '@tidemark/rpc';
+import {
+  backoffMs,
+  invariant,
+  partitionName,
+  TidemarkError,
+  type Clock,
+  type ErrorName,
+} from '@tidemark/core';
+import { failureFromDetail } from '@tidemark/grpc';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
-import { sequenceAfter } from './partition-queue.ts';
-import type { PartitionQueue } from './partition-queue.ts';
+import { provesMetadataStale } from '../metadata/stale-metadata.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
 import type { ProduceAnswer } from './produce-connection.ts';
-import { judgeProduceError } from './produce-errors.ts';
-import type { ProduceVerdict } from './produce-errors.ts';
+import { judgeProduceError, type ProduceVerdict } from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
-import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { BatchReceipt } from './receipt.ts';
-import { provesMetadataStale } from '../metadata/stale-metadata.ts';
 
 export interface BatchOutcomesOptions {
   readonly settings: ProducerSettings;

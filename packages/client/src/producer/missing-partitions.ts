@@ -1,7 +1,7 @@
 // Fails the batches for partitions that a recreated topic lacks. The client's metadata is no proof of that, because a broker that lags describes the
 // previous topic. Without a confirmation by a linearizable read, the batches wait until delivery.timeout.ms.
 import { TidemarkError } from '@tidemark/core';
-import { adminService, clusterService, errorFromDetail } from '@tidemark/rpc';
+import { adminService, clusterService, errorFromDetail } from '@tidemark/grpc';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { UndeliveredBatches } from './undelivered-batches.ts';

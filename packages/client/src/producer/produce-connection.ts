@@ -1,10 +1,15 @@
 // The produce stream to one broker, with a limited number of requests in flight. Answers are matched by correlation id. If the stream
 // breaks or an answer times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
 // stream sends nothing more.
-import { TidemarkError } from '@tidemark/core';
-import type { BufferPool, Clock, Timer } from '@tidemark/core';
-import { errorFromStatus, logService, THROTTLE_CORRELATION_ID } from '@tidemark/rpc';
-import type { CallDefinition, ProduceStreamMessage, ResponseOf } from '@tidemark/rpc';
+import { TidemarkError, type BufferPool, type Clock, type Timer } from '@tidemark/core';
+import {
+  errorFromStatus,
+  logService,
+  type CallDefinition,
+  type ProduceStreamMessage,
+  type ResponseOf,
+} from '@tidemark/grpc';
+import { THROTTLE_CORRELATION_ID } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { CallStream, Connection } from '../connection/transport.ts';
 

@@ -1,19 +1,15 @@
 // Sends queued batches, using one stream per leader. `BatchOutcomes` handles the answers. Event-driven: new batches, answers, metadata
 // changes and expired pauses call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
-import { backoffMs, BufferPool, DeadlineTimer, TidemarkError } from '@tidemark/core';
-import type { Timer } from '@tidemark/core';
-import { encodeProduceStreamRequest } from '@tidemark/rpc';
-import type { ProduceEntry } from '@tidemark/rpc';
+import { backoffMs, BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
+import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
 import type { BuildOptions, Codecs } from '@tidemark/record';
-import { BatchOutcomes } from './batch-outcomes.ts';
-import type { BatchOutcomesOptions, SentBatches } from './batch-outcomes.ts';
 import type { Connections } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import { LeaderPause } from '../metadata/leader-pause.ts';
+import { BatchOutcomes, type BatchOutcomesOptions, type SentBatches } from './batch-outcomes.ts';
 import type { PartitionQueue } from './partition-queue.ts';
-import { ProduceConnection } from './produce-connection.ts';
-import type { ProduceAnswer } from './produce-connection.ts';
+import { ProduceConnection, type ProduceAnswer } from './produce-connection.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
 export interface SenderOptions extends Omit<BatchOutcomesOptions, 'onGivenBack'> {

@@ -3,7 +3,8 @@
 //
 // Contract: every acknowledgement settles, at the latest when its lock expires or the response to its last request is due.
 import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
-import { errorFromDetail, type ShareAcknowledgement, type ShareAcknowledgeTypeOutput } from '@tidemark/rpc';
+import { errorFromDetail } from '@tidemark/grpc';
+import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';

@@ -1,8 +1,8 @@
 // Records of one partition that were fetched together. Batches are decompressed when the application gets to them.
 import { nodeCodecs } from '@tidemark/compression';
 import { TidemarkError } from '@tidemark/core';
+import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/messages';
 import { RecordCursor } from '@tidemark/record';
-import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/rpc';
 import { ConsumerRecord, type RecordDeserializers } from '../consumer/consumer-record.ts';
 import { lockedRecords, nameOfLocked, type LockedRecords, type RecordLock } from './locked-records.ts';
 

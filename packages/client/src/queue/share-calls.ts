@@ -4,16 +4,15 @@
 // Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was given up. The
 // other calls to the broker then fail with NETWORK_EXCEPTION, and their outcome is unknown.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
-import {
-  errorFromStatus,
-  logService,
-  type ShareAcknowledgeRequest,
-  type ShareAcknowledgeResponseOutput,
-  type ShareFetchRequest,
-  type ShareFetchResponseOutput,
-  type ShareStreamRequest,
-  type ShareStreamResponseOutput,
-} from '@tidemark/rpc';
+import { errorFromStatus, logService } from '@tidemark/grpc';
+import type {
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponseOutput,
+  ShareFetchRequest,
+  ShareFetchResponseOutput,
+  ShareStreamRequest,
+  ShareStreamResponseOutput,
+} from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
 import type { CallStream } from '../connection/transport.ts';
 

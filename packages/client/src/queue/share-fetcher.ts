@@ -3,17 +3,18 @@
 // Contract: records that the application does not take within half of their lock time, or with a `PrefetchWindow` within moments, are returned to
 // the group. Nothing is fetched then until the application asks again.
 import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
-import { errorFromDetail, type ShareFetchResultOutput, type ShareStartRuleOutput } from '@tidemark/rpc';
-import type { RecordDeserializers } from '../consumer/consumer-record.ts';
+import { errorFromDetail } from '@tidemark/grpc';
+import type { ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
+import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { provesMetadataStale } from '../metadata/stale-metadata.ts';
 import { pause, settledWithin } from '../pause.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
-import type { RecordLock } from './locked-records.ts';
 import { Delivery, type DeliveredRecord } from './delivery.ts';
+import type { RecordLock } from './locked-records.ts';
 import { MAX_PREFETCH_WAIT_MS, type PrefetchWindow } from './prefetch-window.ts';
 import type { ShareCalls } from './share-calls.ts';
 import { StartReports } from './start-reports.ts';

@@ -2,7 +2,8 @@
 //
 // Contract: a member that the coordinator has removed joins again with a new ID. Its records may already belong to others.
 import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
-import { errorFromDetail, groupService, type ShareGroupHeartbeatResponseOutput } from '@tidemark/rpc';
+import { errorFromDetail, groupService } from '@tidemark/grpc';
+import type { ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';

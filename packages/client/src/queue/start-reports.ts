@@ -3,7 +3,7 @@
 // Contract: a job that is soon finished costs no request. If the consumer crashes before it has reported a start, its records become suspects.
 // These are started only after the broker has stored that, so a record that always crashes its consumer runs out of attempts.
 import { DeadlineTimer, type Clock } from '@tidemark/core';
-import type { ShareStartRuleOutput } from '@tidemark/rpc';
+import type { ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';

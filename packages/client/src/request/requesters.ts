@@ -1,6 +1,6 @@
 // Asks the brokers whether requesters still read their replies.
 import type { Clock } from '@tidemark/core';
-import { logService } from '@tidemark/rpc';
+import { logService } from '@tidemark/grpc';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { ReplyAddress } from './request-headers.ts';
 

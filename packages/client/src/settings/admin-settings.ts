@@ -1,7 +1,8 @@
 // The admin client's settings, validated by the config table in core.
-import { adminConfigs, type BackoffRange } from '@tidemark/core';
-import { configOf } from './client-settings.ts';
+import { adminConfigs } from '@tidemark/config';
+import type { BackoffRange } from '@tidemark/core';
 import type { AdminConfigOptions } from '../generated/client-config.ts';
+import { configOf } from './client-settings.ts';
 
 export interface AdminSettings {
   readonly requestTimeoutMs: number;

@@ -1,17 +1,23 @@
 // Options shared by all clients, and the connections and metadata created from them.
-import { TidemarkError, clientConfigs, describeProblems, resolveConfig } from '@tidemark/core';
-import type { Clock, Config, ConfigSpecs, ConfigTable, ConfigValue } from '@tidemark/core';
-import { nodeClock } from '@tidemark/rpc';
-import type { ChannelOptions } from '@tidemark/rpc';
+import {
+  clientConfigs,
+  describeProblems,
+  resolveConfig,
+  type Config,
+  type ConfigSpecs,
+  type ConfigTable,
+  type ConfigValue,
+} from '@tidemark/config';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import { nodeClock, type ChannelOptions } from '@tidemark/grpc';
 import { channelIdentity } from '../connection/channel-identity.ts';
-import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { Connections } from '../connection/connections.ts';
+import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
+import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
 import type { MisplacedSettings } from './misplaced-settings.ts';
 import { requireItems } from './option-lists.ts';
-import { grpcTransport } from '../connection/transport.ts';
-import type { Transport } from '../connection/transport.ts';
 
 /** Settings whose names are only known at run time, e.g. from a file. Unknown names are rejected with a suggestion. */
 export type ConfigOptions = Readonly<Record<string, ConfigValue | undefined>>;

@@ -1,15 +1,14 @@
 // The consumer's settings, validated by the config table in core.
 import {
-  type BackoffRange,
   consumerConfigs,
   groupProtocolOf,
-  invariant,
   parseOffsetReset,
-  TidemarkError,
-} from '@tidemark/core';
-import type { ConsumerConfig, IsolationLevel, OffsetReset } from '@tidemark/core';
-import { configOf } from './client-settings.ts';
+  type ConsumerConfig,
+  type OffsetReset,
+} from '@tidemark/config';
+import { type BackoffRange, invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import type { ConsumerConfigOptions } from '../generated/client-config.ts';
+import { configOf } from './client-settings.ts';
 
 export interface ConsumerSettings {
   readonly minBytes: number;

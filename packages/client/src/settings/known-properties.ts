@@ -1,6 +1,7 @@
 // Rejects properties that would have no effect, such as typos or those of another library. The compiler finds them only in TypeScript, and only
 // in object literals.
-import { nearestName, TidemarkError } from '@tidemark/core';
+import { nearestName } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 
 /** Returns the text of the error for the first unknown property that has a value. */
 export type PropertyCheck = (given: object) => string | undefined;

@@ -1,8 +1,9 @@
 // The producer's settings, validated by the config table in core.
-import { type BackoffRange, producerConfigs } from '@tidemark/core';
+import { producerConfigs } from '@tidemark/config';
+import type { BackoffRange } from '@tidemark/core';
 import type { CompressionType } from '@tidemark/record';
-import { configOf } from './client-settings.ts';
 import type { ProducerConfigOptions } from '../generated/client-config.ts';
+import { configOf } from './client-settings.ts';
 
 export interface ProducerSettings {
   /** -1 stands for `all`. */

@@ -4,7 +4,7 @@
 //
 // Contract: an answer that comes too late is reported and has no effect, because the coordinator accepts only the first decision.
 import { backoffMs, TidemarkError } from '@tidemark/core';
-import { throwFromDetail, transactionService } from '@tidemark/rpc';
+import { throwFromDetail, transactionService } from '@tidemark/grpc';
 import { askEveryBroker } from '../admin/every-broker.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { pause, unlessAborted } from '../pause.ts';
@@ -12,8 +12,8 @@ import type { Wiring } from '../settings/client-settings.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { tokenOf, type OutcomeCallback, type PreparedOutcome } from './prepared-transaction.ts';
 import { describeTransaction, endTransaction } from './transaction-calls.ts';
-import { PreparedTransactionEnded } from './transaction-errors.ts';
 import { findTransactionCoordinator } from './transaction-coordinator.ts';
+import { PreparedTransactionEnded } from './transaction-errors.ts';
 import type { TransactionalProducer } from './transaction-manager.ts';
 
 /** The coordinators pause for at least as long between two questions about the same transaction. */

@@ -1,7 +1,7 @@
 // Calls about the transactions of any producer.
 import { TidemarkError } from '@tidemark/core';
-import { errorFromDetail, throwFromDetail, transactionService } from '@tidemark/rpc';
-import type { TransactionDescriptionOutput } from '@tidemark/rpc';
+import { errorFromDetail, throwFromDetail, transactionService } from '@tidemark/grpc';
+import type { TransactionDescriptionOutput } from '@tidemark/messages';
 import type { CoordinatorCallOptions, CoordinatorCalls } from '../group/coordinator-calls.ts';
 import type { TransactionalProducer } from './transaction-manager.ts';
 

@@ -1,7 +1,6 @@
 // Requests of a transactional producer to the coordinator of its transactional ID. Retriable errors are retried until the deadline.
-import { TidemarkError } from '@tidemark/core';
-import type { ErrorName } from '@tidemark/core';
-import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/rpc';
+import { TidemarkError, type ErrorName } from '@tidemark/core';
+import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import {
   CoordinatorCalls,
   transportOf,
@@ -9,8 +8,8 @@ import {
   type FindCoordinator,
 } from '../group/coordinator-calls.ts';
 import type { ProducerId } from '../producer/producer-identity.ts';
-import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
 
 export const findTransactionCoordinator: FindCoordinator = async (
   transport,

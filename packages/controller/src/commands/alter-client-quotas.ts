@@ -1,6 +1,8 @@
 // AlterClientQuotas (KIP-546).
 
-import { failure, flag, listOf, nullable, struct, text, type TypeOf } from '@tidemark/core';
+import { flag, listOf, nullable, struct, text, type TypeOf } from '@tidemark/codec';
+import { failure } from '@tidemark/core';
+import { isName, MAX_PRINCIPAL, tooMany } from '../access-names.ts';
 import {
   IP_QUOTA,
   quotaEntity,
@@ -10,7 +12,6 @@ import {
   type QuotaEntity,
   type QuotaName,
 } from '../access.ts';
-import { isName, MAX_PRINCIPAL, tooMany } from '../access-names.ts';
 import { double, plainResult } from '../fields.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { command, handled } from './command.ts';

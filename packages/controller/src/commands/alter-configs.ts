@@ -1,6 +1,7 @@
 // AlterConfigs: sets and removes overrides of topics, brokers and groups, atomically for each resource (KIP-339). The resulting config is
 // validated with the same descriptors as a node's config file.
 
+import { flag, listOf, optional, ownerCodec, struct, text, type Owner, type TypeOf } from '@tidemark/codec';
 import {
   brokerConfigs,
   checkBrokerOverrides,
@@ -9,36 +10,25 @@ import {
   checkTopicOverrides,
   DEAD_LETTER_TOPIC_CONFIG,
   describeProblems,
-  failure,
-  flag,
   formatConfigValue,
   groupConfigs,
-  isFailure,
-  listOf,
-  optional,
-  ownerCodec,
   specOf,
-  struct,
-  text,
   topicConfigs,
-  type BrokerId,
   type ConfigKeys,
   type ConfigProblem,
-  type Failure,
-  type Owner,
-  type TypeOf,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { failure, isFailure, type BrokerId, type Failure } from '@tidemark/core';
 import { checkConfigLevel } from '../config-levels.ts';
 import { checkCleanupPolicy, ownerRecords } from '../dead-letter-topics.ts';
 import { resultOf, wordOf } from '../fields.ts';
-import { applyRecords } from '../image-builder.ts';
-import type { MetadataImage } from '../metadata-image.ts';
-import type { MetadataRecord } from '../metadata-record.ts';
 import { checkGroupFilter } from '../group-filter.ts';
-import { changePartition } from '../partition-change.ts';
-import { topicsOf } from '../partition-settling.ts';
-import { storedConfigText } from '../stored-config.ts';
-import { TopicRules } from '../topic-rules.ts';
+import { applyRecords } from '../image/image-builder.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import { storedConfigText } from '../image/stored-config.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
+import { changePartition } from '../partitions/partition-change.ts';
+import { topicsOf } from '../partitions/partition-settling.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
 /** A topic name, a group ID, or a broker id in decimal. An empty broker name stands for all brokers. */

@@ -2,24 +2,23 @@
 // if all members are active in the incarnation that caught up (KIP-497, KIP-841, KIP-903; Kafka's
 // ReplicationControlManager.validateAlterPartitionData).
 
+import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { failure, type BrokerId, type Failure, type LeaderEpoch, type PartitionEpoch } from '@tidemark/core';
 import {
-  failure,
-  listOf,
-  struct,
-  type BrokerId,
-  type Failure,
-  type LeaderEpoch,
-  type PartitionEpoch,
-  type TypeOf,
-} from '@tidemark/core';
-import { brokerIds, brokerIncarnation, int32, leaderId, leaderRecoveryState } from '../fields.ts';
-import { partitionId, resultOf } from '../fields.ts';
-import type { MetadataImage } from '../metadata-image.ts';
-import type { PartitionImage } from '../partition-image.ts';
+  brokerIds,
+  brokerIncarnation,
+  int32,
+  leaderId,
+  leaderRecoveryState,
+  partitionId,
+  resultOf,
+} from '../fields.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition } from '../partition-change.ts';
+import { changePartition } from '../partitions/partition-change.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
-import { TopicRules } from '../topic-rules.ts';
 import { command, handled, type CommandOf, type ResponseOf } from './command.ts';
 import { checkedBroker } from './fence-broker.ts';
 

@@ -1,9 +1,16 @@
 // AlterScramCredentials (KIP-554).
 
-import { failure, listOf, scramKeyBytes, struct, type Failure, type TypeOf } from '@tidemark/core';
-import { DECOY_KEY, scramCredentialFields, scramKey, scramName } from '../access.ts';
-import type { ScramCredential, ScramName } from '../access.ts';
+import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { failure, scramKeyBytes, type Failure } from '@tidemark/core';
 import { isName, MAX_NAME, tooMany } from '../access-names.ts';
+import {
+  DECOY_KEY,
+  scramCredentialFields,
+  scramKey,
+  scramName,
+  type ScramCredential,
+  type ScramName,
+} from '../access.ts';
 import { resultOf } from '../fields.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { command, handled } from './command.ts';

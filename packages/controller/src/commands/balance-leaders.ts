@@ -1,13 +1,14 @@
 // BalanceLeaders: the active controller returns leadership to preferred leaders, broker by broker, if the imbalance is too large.
 
-import type { BrokerConfig, BrokerId } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
+import type { BrokerId } from '@tidemark/core';
 import { int32 } from '../fields.ts';
-import type { MetadataImage, TopicImage } from '../metadata-image.ts';
-import type { PartitionImage } from '../partition-image.ts';
+import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition } from '../partition-change.ts';
-import { MAX_SETTLED_PARTITIONS, topicsOf } from '../partition-settling.ts';
-import { TopicRules } from '../topic-rules.ts';
+import { changePartition } from '../partitions/partition-change.ts';
+import { MAX_SETTLED_PARTITIONS, topicsOf } from '../partitions/partition-settling.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { command, handled } from './command.ts';
 
 export const balanceLeaders = command({

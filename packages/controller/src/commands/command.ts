@@ -3,17 +3,12 @@
 // A handler changes nothing. It returns the records that make the change when they are replayed, and the response to send once they are
 // committed. A command for several topics has a result for each, in request order. A rejected topic does not affect the others.
 
-import {
-  type BrokerConfig,
-  type Failure,
-  type FieldCodecs,
-  type FieldsOf,
-  type Offset,
-  type Prng,
-} from '@tidemark/core';
-import type { SessionsView } from '../broker-sessions.ts';
+import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
+import type { BrokerConfig } from '@tidemark/config';
+import type { Failure, Offset, Prng } from '@tidemark/core';
+import type { SessionsView } from '../brokers/broker-sessions.ts';
 import type { OptionalFields } from '../frame.ts';
-import type { MetadataImage } from '../metadata-image.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import type { Versioned } from '../metadata-version.ts';
 

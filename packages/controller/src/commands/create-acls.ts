@@ -1,8 +1,9 @@
 // CreateAcls: creating an existing ACL has no effect.
 
-import { failure, listOf, struct, type TypeOf } from '@tidemark/core';
-import { aclFields, aclKey, CLUSTER_RESOURCE, type AclBinding } from '../access.ts';
+import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { failure } from '@tidemark/core';
 import { isName, MAX_PRINCIPAL, tooMany } from '../access-names.ts';
+import { aclFields, aclKey, CLUSTER_RESOURCE, type AclBinding } from '../access.ts';
 import { plainResult } from '../fields.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { command, handled } from './command.ts';

@@ -1,28 +1,20 @@
 // CreatePartitions: adds partitions with the topic's replication factor. Removing partitions is not supported, since their records would
 // be lost. New records with a key may go to another partition than before, as in Kafka.
 
-import {
-  failure,
-  flag,
-  isInternalTopic,
-  listOf,
-  struct,
-  text,
-  type Failure,
-  type TypeOf,
-} from '@tidemark/core';
+import { flag, listOf, struct, text, type TypeOf } from '@tidemark/codec';
+import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import { resultOf, signed } from '../fields.ts';
-import type { TopicImage } from '../metadata-image.ts';
+import type { TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { PartitionQuota } from '../partition-quota.ts';
-import { originalReplicas } from '../reassignment.ts';
+import { PartitionQuota } from '../partitions/partition-quota.ts';
+import { originalReplicas } from '../partitions/reassignment.ts';
 import {
   automaticPlacement,
   manualPlacement,
   partitionRecord,
   replicaAssignments,
   type Placement,
-} from '../replica-assignment.ts';
+} from '../partitions/replica-assignment.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
 const newPartitions = struct({

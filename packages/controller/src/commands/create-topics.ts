@@ -1,41 +1,37 @@
 // CreateTopics: validates each topic against the image and the preceding topics of the request, and places its partitions. A rejected
 // topic leaves no records and does not affect the others.
 
+import { flag, listOf, optional, struct, text, uuid, type TypeOf } from '@tidemark/codec';
 import {
   checkTopicOverrides,
   defaultReplicationFactor,
   describeProblems,
+  topicConfigs,
+} from '@tidemark/config';
+import {
   failure,
   hostCount,
-  flag,
   isTopicName,
-  listOf,
-  optional,
-  struct,
-  text,
-  topicConfigs,
   topicIdFromBytes,
-  uuid,
   type Failure,
   type Prng,
   type TopicId,
   type TopicName,
-  type TypeOf,
 } from '@tidemark/core';
 import { checkConfigLevel } from '../config-levels.ts';
 import { recreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultOf, signed, textMap } from '../fields.ts';
-import { metricName, type MetadataImage, type TopicImage } from '../metadata-image.ts';
+import { metricName, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
+import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { PartitionQuota } from '../partition-quota.ts';
+import { PartitionQuota } from '../partitions/partition-quota.ts';
 import {
   automaticPlacement,
   manualPlacement,
   partitionRecord,
   replicaAssignments,
   type Placement,
-} from '../replica-assignment.ts';
-import { storedConfigText } from '../stored-config.ts';
+} from '../partitions/replica-assignment.ts';
 import { command, handled, type CommandContext, type CommandOf, type ResponseOf } from './command.ts';
 
 const newTopic = struct({

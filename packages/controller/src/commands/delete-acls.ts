@@ -1,16 +1,7 @@
 // DeleteAcls: deletes the ACLs that match a filter.
 
-import {
-  listOf,
-  optional,
-  struct,
-  text,
-  type TypeOf,
-  aclOperations,
-  aclPatternTypes,
-  aclPermissions,
-  aclResourceTypes,
-} from '@tidemark/core';
+import { listOf, optional, struct, text, type TypeOf } from '@tidemark/codec';
+import { aclOperations, aclPatternTypes, aclPermissions, aclResourceTypes } from '@tidemark/core';
 import { aclFields, type AclBinding } from '../access.ts';
 import { wordOf } from '../fields.ts';
 import type { MetadataRecord } from '../metadata-record.ts';

@@ -1,23 +1,11 @@
 // DeleteTopics: deletes topics by name, id or both, which must match. A client that gives the id cannot accidentally delete a new topic
 // with the same name (KIP-516).
 
-import {
-  failure,
-  isInternalTopic,
-  listOf,
-  optional,
-  struct,
-  text,
-  topicName,
-  uuid,
-  type Failure,
-  type TopicId,
-  type TopicName,
-  type TypeOf,
-} from '@tidemark/core';
-import { deletedTopicTable, MAX_DELETED_TOPICS } from '../deleted-topics.ts';
+import { listOf, optional, struct, text, topicName, uuid, type TypeOf } from '@tidemark/codec';
+import { failure, isInternalTopic, type Failure, type TopicId, type TopicName } from '@tidemark/core';
 import { resultOf } from '../fields.ts';
-import type { MetadataImage, TopicImage } from '../metadata-image.ts';
+import { deletedTopicTable, MAX_DELETED_TOPICS } from '../image/deleted-topics.ts';
+import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { command, handled } from './command.ts';
 

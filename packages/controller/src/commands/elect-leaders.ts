@@ -1,12 +1,13 @@
 // ElectLeaders (KIP-460): an operator requests the preferred leader, or any leader with possible data loss.
 
-import { failure, listOf, struct, text, type Failure, type TypeOf } from '@tidemark/core';
+import { listOf, struct, text, type TypeOf } from '@tidemark/codec';
+import { failure, type Failure } from '@tidemark/core';
 import { NO_LEADER, resultOf, signed, wordOf } from '../fields.ts';
-import type { MetadataImage } from '../metadata-image.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition, preferredLeader } from '../partition-change.ts';
+import { changePartition, preferredLeader } from '../partitions/partition-change.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
-import { TopicRules } from '../topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
 import { command, handled, type CommandOf } from './command.ts';
 

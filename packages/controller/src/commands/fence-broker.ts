@@ -1,10 +1,11 @@
 // FenceBroker and UnfenceBroker. A fenced broker can neither lead partitions nor join the ISR.
 
-import { failure, flag, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
+import { flag } from '@tidemark/codec';
+import { failure, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
 import { brokerIncarnation } from '../fields.ts';
-import type { BrokerImage, MetadataImage } from '../metadata-image.ts';
+import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { isUnsettled, settleBroker } from '../partition-settling.ts';
+import { isUnsettled, settleBroker } from '../partitions/partition-settling.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
 export const fenceBroker = command({

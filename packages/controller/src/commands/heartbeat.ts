@@ -1,11 +1,12 @@
 // Heartbeat: a broker reports its applied metadata offset and its wishes, and receives its state. The states match Kafka's
 // BrokerHeartbeatManager (KIP-631): fenced, unfenced, in controlled shutdown, and free to stop.
 
-import { flag, type BrokerId, type FieldsOf, type Offset } from '@tidemark/core';
+import { flag, type FieldsOf } from '@tidemark/codec';
+import type { BrokerId, Offset } from '@tidemark/core';
 import { brokerIncarnation, int64 } from '../fields.ts';
-import type { BrokerImage } from '../metadata-image.ts';
+import type { BrokerImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { isUnsettled, settleBroker } from '../partition-settling.ts';
+import { isUnsettled, settleBroker } from '../partitions/partition-settling.ts';
 import { command, handled, type CommandContext } from './command.ts';
 import { checkedBroker, fencingRecords } from './fence-broker.ts';
 

@@ -1,6 +1,7 @@
 // RaiseMetadataVersion: lets all nodes use the formats of a higher level (KIP-778). The level never decreases.
 
-import { failure, flag, listOf, METADATA_VERSION, METADATA_VERSION_LEVEL, struct } from '@tidemark/core';
+import { flag, listOf, struct } from '@tidemark/codec';
+import { failure, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { brokerIncarnation, int32 } from '../fields.ts';
 import { command, handled } from './command.ts';
 

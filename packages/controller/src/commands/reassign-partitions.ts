@@ -1,25 +1,17 @@
 // ReassignPartitions (KIP-455): changes the replicas of partitions, or cancels a reassignment. A new target replaces the ongoing one, and
 // replicas added only by the old one are removed at once.
 
-import {
-  failure,
-  flag,
-  listOf,
-  optional,
-  struct,
-  type BrokerId,
-  type Failure,
-  type TypeOf,
-} from '@tidemark/core';
+import { flag, listOf, optional, struct, type TypeOf } from '@tidemark/codec';
+import { failure, type BrokerId, type Failure } from '@tidemark/core';
 import { signed } from '../fields.ts';
-import type { MetadataImage } from '../metadata-image.ts';
-import type { PartitionImage } from '../partition-image.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
+import { isReassigning } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition, type WantedChange } from '../partition-change.ts';
-import { originalReplicas } from '../reassignment.ts';
-import { sharedHost } from '../replica-assignment.ts';
-import { isReassigning } from '../replica-index.ts';
-import { TopicRules } from '../topic-rules.ts';
+import { changePartition, type WantedChange } from '../partitions/partition-change.ts';
+import { originalReplicas } from '../partitions/reassignment.ts';
+import { sharedHost } from '../partitions/replica-assignment.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
 import { command, handled } from './command.ts';
 import { topicPartition, topicPartitionResult, type TopicPartitionResult } from './elect-leaders.ts';

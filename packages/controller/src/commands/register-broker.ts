@@ -4,24 +4,15 @@
 // stored (KIP-966). With flush.policy=ack, no acknowledged records are lost, and a broker with its previous disk keeps its place.
 // Otherwise, a power failure of the whole cluster would leave no replica that may lead.
 
-import {
-  failure,
-  isTopicId,
-  listOf,
-  text,
-  uuid,
-  type BrokerEpoch,
-  type BrokerId,
-  type Failure,
-  type FieldsOf,
-} from '@tidemark/core';
+import { listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
+import { failure, isTopicId, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
 import { endpoint, int32, int64, wordOf } from '../fields.ts';
 import type { OptionalFields } from '../frame.ts';
-import type { BrokerImage, MetadataImage } from '../metadata-image.ts';
+import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { settleBroker, type Lost } from '../partition-settling.ts';
-import { originalReplicas, targetReplicas } from '../reassignment.ts';
-import { brokerFlushPolicy } from '../topic-rules.ts';
+import { settleBroker, type Lost } from '../partitions/partition-settling.ts';
+import { originalReplicas, targetReplicas } from '../partitions/reassignment.ts';
+import { brokerFlushPolicy } from '../partitions/topic-rules.ts';
 import { command, handled, type CommandContext } from './command.ts';
 
 const fields = {

@@ -1,6 +1,7 @@
 // RegisterCluster: sets the cluster id and feature level of an empty metadata log. The cluster id never changes.
 
-import { failure, METADATA_VERSION, text } from '@tidemark/core';
+import { text } from '@tidemark/codec';
+import { failure, METADATA_VERSION } from '@tidemark/core';
 import { int32 } from '../fields.ts';
 import { command, handled } from './command.ts';
 

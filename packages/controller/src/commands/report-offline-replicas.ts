@@ -7,12 +7,13 @@
 // An open replica with a damaged batch leaves in the same way, but only while an intact replica is in sync. It has fetched in the current
 // leader epoch, so the leader would add it to the ISR again while it replaces its log. The change therefore begins a new epoch.
 
-import { listOf, type BrokerId } from '@tidemark/core';
+import { listOf } from '@tidemark/codec';
+import type { BrokerId } from '@tidemark/core';
 import { brokerIncarnation, damagedReplica, int32, offlineReplica, type LeaderId } from '../fields.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition } from '../partition-change.ts';
+import { changePartition } from '../partitions/partition-change.ts';
+import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
-import { TopicRules } from '../topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
 import { command, handled, type CommandOf, type ResponseOf } from './command.ts';
 import { checkedBroker } from './fence-broker.ts';

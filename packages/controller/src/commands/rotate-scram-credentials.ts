@@ -1,7 +1,8 @@
 // RotateScramCredentials: replaces passwords with an overlap in which the old password stays valid. The server sends the salt and iteration
 // count before the client proves its password (RFC 5802, section 3), so both credentials must share them.
 
-import { failure, listOf, struct, type Failure, type TypeOf } from '@tidemark/core';
+import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { failure, type Failure } from '@tidemark/core';
 import { previousScramCredential, scramKey, scramName, scramSecret, type AccessImage } from '../access.ts';
 import { int64, signed } from '../fields.ts';
 import type { MetadataRecord } from '../metadata-record.ts';

@@ -2,7 +2,7 @@
 // controller.
 
 import { int32 } from '../fields.ts';
-import { settleLeftovers } from '../partition-settling.ts';
+import { settleLeftovers } from '../partitions/partition-settling.ts';
 import { command, handled } from './command.ts';
 
 export const settlePartitions = command({

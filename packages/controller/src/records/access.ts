@@ -1,6 +1,6 @@
 // Records about SCRAM credentials, ACLs and client quotas.
 
-import { nullable, text } from '@tidemark/core';
+import { nullable, text } from '@tidemark/codec';
 import {
   aclFields,
   aclKey,
@@ -20,8 +20,8 @@ import {
   type QuotaName,
 } from '../access.ts';
 import { double } from '../fields.ts';
-import type { ImageDraft } from '../image-draft.ts';
-import type { ImageParts } from '../metadata-image.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
+import type { ImageParts } from '../image/metadata-image.ts';
 import { changedValues, record } from './record.ts';
 
 /** Also removes the previous credential. */

@@ -1,17 +1,9 @@
 // Records about brokers and their dynamic configs.
 
-import {
-  constant,
-  flag,
-  listOf,
-  nullable,
-  text,
-  uuid,
-  type BrokerEpoch,
-  type BrokerId,
-} from '@tidemark/core';
+import { constant, flag, listOf, nullable, text, uuid } from '@tidemark/codec';
+import type { BrokerEpoch, BrokerId } from '@tidemark/core';
 import { endpoint, int64, sortedInt32 } from '../fields.ts';
-import type { ImageDraft } from '../image-draft.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
 import { changedValues, record } from './record.ts';
 
 const key = { brokerId: sortedInt32<BrokerId>() };

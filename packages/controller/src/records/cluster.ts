@@ -1,8 +1,8 @@
 // Records about the cluster as a whole.
 
-import { text } from '@tidemark/core';
+import { text } from '@tidemark/codec';
 import { int32, int64 } from '../fields.ts';
-import type { ImageDraft } from '../image-draft.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
 import { changedValues, record } from './record.ts';
 
 /** Only in stored images and snapshots, where it is the first record. */

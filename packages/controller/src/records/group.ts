@@ -1,6 +1,7 @@
 // Records about groups. Their members and offsets are in `__consumer_offsets`.
 
-import { nullable, ownerCodec, text, uuid, type TopicId } from '@tidemark/core';
+import { nullable, ownerCodec, text, uuid } from '@tidemark/codec';
+import type { TopicId } from '@tidemark/core';
 import { deadLetterOwnerTable } from '../dead-letter-owners.ts';
 import { groupConfigTable } from '../group-configs.ts';
 import { changedValues, record } from './record.ts';

@@ -1,16 +1,10 @@
 // Records about partitions.
 
-import {
-  uuid,
-  type BrokerId,
-  type LeaderEpoch,
-  type PartitionEpoch,
-  type PartitionIndex,
-  type TopicId,
-} from '@tidemark/core';
+import { uuid } from '@tidemark/codec';
+import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
 import { brokerIds, int32, leaderId, leaderRecoveryState, sortedInt32 } from '../fields.ts';
-import type { ImageDraft } from '../image-draft.ts';
-import type { PartitionImage } from '../partition-image.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
 import { record, type RecordOf } from './record.ts';
 
 const key = { topicId: uuid<TopicId>(), partition: sortedInt32<PartitionIndex>() };

@@ -1,7 +1,7 @@
-import { int64 } from '../fields.ts';
-import type { ImageDraft } from '../image-draft.ts';
-import { record } from './record.ts';
 import type { ProducerId } from '@tidemark/core';
+import { int64 } from '../fields.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
+import { record } from './record.ts';
 
 /** All ids below `nextProducerId` were assigned to brokers. */
 export const producerIds = record({

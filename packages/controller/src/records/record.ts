@@ -1,10 +1,10 @@
 // Defines a type of metadata record: its fields, their effect on the image, and the records that restore this state from a stored image.
 // The binary formats are derived from it; see metadata-record.ts.
 
-import type { FieldCodecs, FieldsOf } from '@tidemark/core';
+import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
 import type { OptionalFields } from '../frame.ts';
-import type { ImageDraft } from '../image-draft.ts';
-import type { ImageParts, TopicImage } from '../metadata-image.ts';
+import type { ImageDraft } from '../image/image-draft.ts';
+import type { ImageParts, TopicImage } from '../image/metadata-image.ts';
 import type { Versioned } from '../metadata-version.ts';
 
 /** A record to store, as key and other fields, or undefined in their place to delete it. */

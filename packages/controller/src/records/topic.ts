@@ -1,8 +1,9 @@
 // Records about topics and their configs.
 
-import { nullable, text, topicName, uuid, type ProducerId, type TopicId } from '@tidemark/core';
-import { deletedTopicTable } from '../deleted-topics.ts';
+import { nullable, text, topicName, uuid } from '@tidemark/codec';
+import type { ProducerId, TopicId } from '@tidemark/core';
 import { int64 } from '../fields.ts';
+import { deletedTopicTable } from '../image/deleted-topics.ts';
 import { changedValues, record } from './record.ts';
 
 const key = { topicId: uuid<TopicId>() };

@@ -38,3 +38,9 @@ export interface Network {
   /** After this nothing is sent or received. */
   close(): Promise<void>;
 }
+
+/** Where other nodes connect to a node. */
+export interface PeerEndpoint {
+  readonly host: string;
+  readonly port: number;
+}

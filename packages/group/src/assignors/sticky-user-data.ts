@@ -1,7 +1,7 @@
 // `userData` of the sticky assignor (Kafka's StickyAssignorUserData v1): the member's previous partitions and their generation. v0 has no
 // generation.
 
-import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/core';
+import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
 import { readPartitions, writePartitions } from '../consumer-protocol.ts';
 import type { TopicPartition } from '../group-request.ts';
 

@@ -2,7 +2,8 @@
 // `TargetAssignmentMetadata` (6), `TargetAssignmentMember` (7), `CurrentMemberAssignment` (8) and `RegularExpression` (16). All values have
 // version 0 and tagged fields.
 
-import { invariant, KafkaReader, KafkaWriter, MalformedRecord, type EncodedRecord } from '@tidemark/core';
+import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
+import { invariant, type EncodedRecord } from '@tidemark/core';
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
 import type {
   ClassicMetadata,

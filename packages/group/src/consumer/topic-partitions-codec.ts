@@ -1,6 +1,6 @@
 // Encodes sets of partitions and optional numbers, as the records of groups with the new protocol contain them.
 
-import { KafkaReader, KafkaWriter } from '@tidemark/core';
+import { KafkaReader, KafkaWriter } from '@tidemark/codec';
 import type { OwnedPartitions } from './consumer-record.ts';
 import { partitionKey, partitionsByTopic, type PartitionKey, type PartitionSet } from './partition-key.ts';
 

@@ -2,7 +2,8 @@
 // `TargetAssignmentMetadata` (12), `TargetAssignmentMember` (13), `CurrentMemberAssignment` (14) and `StatePartitionMetadata` (15). All values
 // have version 0 and tagged fields.
 
-import { invariant, KafkaWriter, type EncodedRecord, type KafkaReader } from '@tidemark/core';
+import { KafkaWriter, type KafkaReader } from '@tidemark/codec';
+import { invariant, type EncodedRecord } from '@tidemark/core';
 import type {
   ConsumerRecord,
   CurrentAssignment,

@@ -1,7 +1,7 @@
 // The transport of a connection: ordered bytes in both directions, with flow control. `socket-stream.ts` implements it for TCP and TLS, and
 // the simulator for its network. No callback runs during a call of a method.
 
-import type { ChunkReceiver } from '@tidemark/rpc';
+import type { ChunkReceiver } from '@tidemark/net';
 
 export interface OutgoingMessage {
   /** At least one. The stream may keep them until it has sent them or has closed. */

@@ -22,7 +22,7 @@ import {
   type ProduceStreamRequestOutput,
   type WireError as ErrorDetail,
 } from '@tidemark/messages';
-import type { Received, ReceiveMemory } from '@tidemark/rpc';
+import type { Received, ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../messages/api-versions.ts';
 import { fetch } from '../messages/fetch.ts';
 import { metadata } from '../messages/metadata.ts';

@@ -1,7 +1,7 @@
 // Splits the received bytes of a connection into messages. Each starts with its length in 32 bits.
 
 import { BufferPool, releaseBytes } from '@tidemark/core';
-import { FrameAssembler } from '@tidemark/rpc';
+import { FrameAssembler } from '@tidemark/net';
 import { WireError } from '../wire/reader.ts';
 
 export const LENGTH_BYTES = 4;

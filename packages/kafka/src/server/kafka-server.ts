@@ -2,7 +2,7 @@
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
 import type { Timer } from '@tidemark/core';
-import { type PeerConnection, plainAddress, type ReceiveMemory } from '@tidemark/rpc';
+import { type PeerConnection, plainAddress, type ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';

@@ -7,7 +7,7 @@ import {
   type ConnectionThrottle,
   type ListenerTls,
   type TlsMaterial,
-} from '@tidemark/rpc';
+} from '@tidemark/net';
 import {
   KafkaServer,
   type KafkaServerOptions,

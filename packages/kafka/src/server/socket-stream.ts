@@ -1,7 +1,7 @@
 // A TCP or TLS socket as a `ByteStream`.
 
 import type { Socket } from 'node:net';
-import { type ChunkReceiver, readSocket } from '@tidemark/rpc';
+import { type ChunkReceiver, readSocket } from '@tidemark/net';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 
 export class SocketStream implements ByteStream {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { spawnKafka } from '@tidemark/bench';
-import { freePorts } from '@tidemark/processes';
+import { freePorts } from '@tidemark/launcher';
 import { apiVersions, describeQuorum } from '../../src/messages/index.ts';
 import { runSequences, type Connection } from './runner.ts';
 import type { Exchange, Sequence } from './sequence.ts';

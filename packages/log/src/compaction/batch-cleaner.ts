@@ -13,8 +13,8 @@ import {
   type CompactionRules,
 } from '@tidemark/record';
 import type { LogContext } from '../log-context.ts';
-import type { BatchWorker } from '../work/batch-worker.ts';
-import { LoopBudget } from '../work/loop-budget.ts';
+import type { BatchWorker } from '../offload/batch-worker.ts';
+import { LoopBudget } from '../offload/loop-budget.ts';
 
 /** Compressing takes several times as long as decompressing. */
 const REWRITE_COST = 4;

@@ -5,10 +5,10 @@
 // - segments above the durable recovery point, where recovery would treat a gap between two segments as a torn write
 // - segments with records younger than `min.compaction.lag.ms`
 
-import { NO_LIMIT } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
 import type { LogContext, LogState } from '../log-context.ts';
-import type { Segment } from '../segment/segment.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
+import type { Segment } from '../segment/segment.ts';
 
 export interface CleanablePart {
   /** All segments that can be cleaned, from the first one on, including those already clean. */

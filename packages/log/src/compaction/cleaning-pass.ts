@@ -12,7 +12,8 @@
 // - Segments are replaced from oldest to newest, so that deleted values are removed before their tombstones.
 // - A batch with an invalid CRC is never rewritten.
 
-import { NO_LIMIT, TidemarkError, type DiskFile } from '@tidemark/core';
+import { NO_LIMIT } from '@tidemark/config';
+import { TidemarkError, type DiskFile } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
@@ -21,17 +22,17 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from '@tidemark/record';
+import type { LogContext, LogState } from '../log-context.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
+import type { Segment } from '../segment/segment.ts';
+import { findAborted } from '../transaction/aborted-search.ts';
 import { BatchCleaner, type Remainder } from './batch-cleaner.ts';
 import type { CleanablePart } from './cleanable-part.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
 import { IoThrottle } from './io-throttle.ts';
 import { KeyOffsets } from './key-offsets.ts';
-import type { LogContext, LogState } from '../log-context.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
-import type { Segment } from '../segment/segment.ts';
-import { findAborted } from '../transaction/aborted-search.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

@@ -2,15 +2,16 @@
 // renamed, so that a crash never leaves a gap in the log. On a full disk it cannot be saved; then the segments are renamed one by one, with
 // a sync after each. Files are removed `file.delete.delay.ms` after they were renamed.
 
-import { DiskError, invariant, NO_LIMIT, type Timer } from '@tidemark/core';
-import { hasRetention } from '../log-config.ts';
+import { NO_LIMIT } from '@tidemark/config';
+import { DiskError, invariant, type Timer } from '@tidemark/core';
 import { isDiskFull } from '../disk/disk-failure.ts';
+import { hasRetention } from '../log-config.ts';
 import type { LogContext, LogState } from '../log-context.ts';
 import type { LogFiles } from '../log-files.ts';
-import { isExpired } from './retention.ts';
+import type { TimeLookup } from '../read/time-lookup.ts';
 import { removeIfThere, renameAborted, renameToDeleted } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { TimeLookup } from '../read/time-lookup.ts';
+import { isExpired } from './retention.ts';
 
 export class LogRetention {
   readonly #context: LogContext;

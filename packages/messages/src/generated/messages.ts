@@ -1,4 +1,4 @@
-// Generated from proto/tidemark/v1 by packages/rpc/generate.js; do not edit.
+// Generated from proto/tidemark/v1 by packages/grpc/generate.js; do not edit.
 
 export interface AbortedTransaction {
   'producerId'?: (number);

@@ -1,11 +1,9 @@
 // Records of `__share_group_state`, in Kafka's format: ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey and ShareUpdateValue v0. Kafka
 // does not have pages. Returns UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
 
+import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
 import {
   failure,
-  KafkaReader,
-  KafkaWriter,
-  MalformedRecord,
   type DecodedRecord,
   type EncodedRecord,
   type Failure,

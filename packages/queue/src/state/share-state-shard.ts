@@ -3,11 +3,10 @@
 // Contract: that of `Shard`. The leader of the consumed partition reads the state once and then writes its changes. Epochs fence earlier
 // leaders and outdated states. Requests write only snapshots and updates. `tick` keeps these small by moving their batches to pages.
 
+import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
   failure,
   invariant,
-  isTooLong,
-  MAX_STRING_BYTES,
   NO_OUTPUT,
   Timeline,
   type EncodedRecord,
@@ -19,7 +18,6 @@ import {
 } from '@tidemark/core';
 import { PageTable } from './page-table.ts';
 import { moveToPages, type PagedState } from './paged-state.ts';
-import { MAX_WRITTEN_BATCHES, mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 import {
   decodeShareStateRecord,
   encodeShareStateRecord,
@@ -29,6 +27,7 @@ import {
   type StoredPage,
 } from './share-state-record.ts';
 import type { ShareStateReply, ShareStateRequest, WriteStarts } from './share-state-request.ts';
+import { MAX_WRITTEN_BATCHES, mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 import { encodeStartsRecord, type StartsRecord, type StoredStarts } from './stored-starts.ts';
 
 export interface ShareStateTypes {

@@ -1,7 +1,7 @@
 // A page: some hundred neighboring batches of a large state, in a few bytes each. Offsets and times are stored as differences to the previous batch.
 // Pages stay in this form in memory. Malformed bytes throw `MalformedRecord`.
 
-import { FieldReader, FieldWriter, MalformedRecord, text } from '@tidemark/core';
+import { FieldReader, FieldWriter, MalformedRecord, text } from '@tidemark/codec';
 import { deathCauses, type StateBatch, type StoredHold, type StoredRecordState } from './share-state.ts';
 
 export interface StatePage {

@@ -1,6 +1,7 @@
 // The record of `__share_group_state` with the recent starts of a group that has a rate limit. Kafka does not have it.
 
-import { KafkaReader, KafkaWriter, MalformedRecord, type EncodedRecord } from '@tidemark/core';
+import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
+import type { EncodedRecord } from '@tidemark/core';
 
 export interface StoredStarts {
   /** When they were stored, in ms since the Unix epoch. */

@@ -1,14 +1,8 @@
 // AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does not name keep their values.
 
-import {
-  failure,
-  type Failure,
-  isFailure,
-  PAUSED_CONFIG,
-  RATE_LIMIT_MAX_CONFIG,
-  RATE_LIMIT_WINDOW_CONFIG,
-} from '@tidemark/core';
+import { PAUSED_CONFIG, RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG } from '@tidemark/config';
 import type { ConfigResource } from '@tidemark/controller';
+import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
   type AlterConfigsRequestOutput,
@@ -16,12 +10,12 @@ import {
   type AlterConfigsResponse,
   type ConfigResourceOutput,
 } from '@tidemark/messages';
-import { awaitBrokers } from '@tidemark/runtime';
-import type { NodeContext } from '../../node.ts';
-import { decided, inPlace } from '../decided.ts';
+import { awaitBrokers } from '@tidemark/quorum';
 import { onConfigs } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
 import { ownerOf } from '../../access/owner-policy.ts';
+import type { NodeContext } from '../../node.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { decided, inPlace } from '../decided.ts';
 import { checkDeadLetterTopic } from './dead-letter-topic.ts';
 
 const OPERATIONS = {

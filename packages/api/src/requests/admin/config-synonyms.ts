@@ -11,7 +11,7 @@ import {
   type ConfigName,
   type ConfigOverrides,
   groupConfigOf,
-} from '@tidemark/core';
+} from '@tidemark/config';
 
 const NONE: ConfigOverrides = new Map();
 const DEFAULTS: BrokerConfig = new Config(brokerConfigs, new Map());

@@ -1,15 +1,10 @@
 // Brokers write the dead letters of a share group for its workers. To choose the topic, a client must therefore be allowed to write to it, and to read
 // the topics that the group is known to consume.
 
-import {
-  DEAD_LETTER_TOPIC_CONFIG as SETTING,
-  failure,
-  isInternalTopic,
-  topicConfigOf,
-  type Failure,
-} from '@tidemark/core';
-import { topicPermission } from '../../access/topic-permission.ts';
+import { DEAD_LETTER_TOPIC_CONFIG as SETTING, topicConfigOf } from '@tidemark/config';
+import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import type { Caller } from '../../access/caller.ts';
+import { topicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node.ts';
 import { retainingTopics } from '../groups/retention-groups.ts';
 

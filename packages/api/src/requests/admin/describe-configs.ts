@@ -5,14 +5,11 @@ import {
   brokerConfigWith,
   type ConfigEntry as Entry,
   defaultReplicationFactor,
-  failure,
-  type Failure,
   groupConfigOf,
-  hostCount,
-  isFailure,
   minInsyncReplicas,
   topicConfigOf,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { failure, type Failure, hostCount, isFailure } from '@tidemark/core';
 import {
   errorDetail,
   failureDetail,
@@ -22,12 +19,12 @@ import {
   type DescribeConfigsRequestOutput,
   type DescribeConfigsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { configSynonyms } from './config-synonyms.ts';
 import { onConfigs } from '../../access/access-rule.ts';
-import { whenCurrent } from '../linearizable.ts';
+import type { NodeContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
+import { whenCurrent } from '../linearizable.ts';
 import { checkTopicName } from '../partitions.ts';
+import { configSynonyms } from './config-synonyms.ts';
 
 function sourceOf({ kind }: Entry['source']): ConfigSource {
   switch (kind) {

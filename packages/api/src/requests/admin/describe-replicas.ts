@@ -5,9 +5,11 @@ import {
   failureDetail,
   type DescribeReplicasRequestOutput,
   type DescribeReplicasResponse,
+  type FollowingState,
+  type ReplicaDescription,
+  type RetentionGroup,
 } from '@tidemark/messages';
-import type { FollowingState, ReplicaDescription, RetentionGroup } from '@tidemark/messages';
-import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/runtime';
+import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/replica';
 import { isBrokerContext, type NodeContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
 

@@ -2,7 +2,7 @@
 
 import { isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { UpgradeMetadataVersionRequestOutput, UpgradeMetadataVersionResponse } from '@tidemark/messages';
-import { upgradeMetadata } from '@tidemark/runtime';
+import { upgradeMetadata } from '@tidemark/quorum';
 import { onCluster } from '../../access/access-rule.ts';
 import type { NodeContext } from '../../node.ts';
 import { type Call, defineRequest } from '../../request.ts';

@@ -1,8 +1,9 @@
 // Lists the reasons why a cluster is unhealthy, each with a suggested fix. A pure function of the metadata and the quorum status. Checks
 // that need the leader's knowledge run only on the leader.
 
-import { hostLookup, partitionName, type BrokerConfig, type BrokerId, type NodeId } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
 import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
+import { hostLookup, partitionName, type BrokerId, type NodeId } from '@tidemark/core';
 import { isSameReplica, majorityOf, type ReplicaKey } from '@tidemark/raft';
 import type { QuorumStatus, ReplicaProgress } from '../quorum/quorum-context.ts';
 import { partitionHealth, type PartitionCount } from './partition-health.ts';
@@ -89,7 +90,7 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
         what: 'no-controller',
         detail: `node ${self.nodeId} finds no active controller, so no topics can be created and no leaders elected. ${majority} of the voters ${ids(voters)} must be running`,
         remedy:
-          'start the voters that are down, or repair the network between them; if their disks are lost, recover the quorum (docs/quorum.md)',
+          'start the voters that are down, or repair the network between them; if their disks are lost, recover the quorum (docs/operations/quorum.md)',
         command: 'tidemark quorum status',
       },
     ];
@@ -107,7 +108,8 @@ function quorumReasons({ self, quorum, config }: HealthInputs): HealthReason[] {
       severity: voters.length - silent.length < majority ? 'critical' : 'warning',
       what: 'silent-voters',
       detail: `${counted(silent.length, 'voter')} of ${voters.length} ${silent.length === 1 ? 'has' : 'have'} not responded for ${silentMs} ms: ${ids(silent)}`,
-      remedy: 'restart the node; if its disk is lost, start it with an empty directory (docs/quorum.md)',
+      remedy:
+        'restart the node; if its disk is lost, start it with an empty directory (docs/operations/quorum.md)',
       command: 'tidemark quorum status',
     });
   }
@@ -131,7 +133,7 @@ function hostReasons({ image, quorum: { voters } }: HealthInputs): HealthReason[
       severity: 'warning',
       what: 'voters-share-host',
       detail: `the voters ${ids(shared)} share a host, so they can fail together`,
-      remedy: 'keep one voter on each host, and replace the others (docs/quorum.md)',
+      remedy: 'keep one voter on each host, and replace the others (docs/operations/quorum.md)',
       command: 'tidemark cluster info',
     },
   ];

@@ -1,8 +1,8 @@
 // Converts the metadata image into responses for clients.
 
-import { type BrokerId, type Failure, isFailure, isInternalTopic, listenerKind } from '@tidemark/core';
+import { listenerKind } from '@tidemark/config';
 import type { BrokerImage, Endpoint, MetadataImage, TopicImage } from '@tidemark/controller';
-import { findTopicIn } from '@tidemark/runtime';
+import { type BrokerId, type Failure, isFailure, isInternalTopic } from '@tidemark/core';
 import {
   failureDetail,
   type Broker,
@@ -10,8 +10,9 @@ import {
   type TopicMetadata,
   type TopicRefOutput,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
+import { findTopicIn } from '@tidemark/replica';
 import type { TopicPermission } from '../../access/topic-permission.ts';
+import type { NodeContext } from '../../node.ts';
 import { checkTopicId, checkTopicName } from '../partitions.ts';
 
 export interface MetadataQuery {

@@ -3,17 +3,17 @@
 import {
   brokerConfigWith,
   minInsyncReplicas,
-  partitionName,
   topicConfigOf,
   type BrokerConfig,
   type TopicConfig,
-} from '@tidemark/core';
+} from '@tidemark/config';
 import {
   NO_LEADER,
   type MetadataImage,
   type PartitionImage,
   type ReportedReplica,
 } from '@tidemark/controller';
+import { partitionName } from '@tidemark/core';
 
 /** The number of partitions with a problem, and the names of the first few. */
 export interface PartitionCount {

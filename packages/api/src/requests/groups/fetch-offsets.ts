@@ -4,6 +4,7 @@
 // records again. In a group that uses transactions, that would break their promise, so the broker first makes sure that it is still the
 // coordinator.
 
+import type { ServedOffset } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
@@ -11,11 +12,10 @@ import {
   type FetchOffsetsRequestOutput,
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
-import type { ServedOffset } from '@tidemark/runtime';
-import type { BrokerContext } from '../../node.ts';
-import { checkDistinct, groupIdOf, memberIdOf, offsetPlace } from './group-requests.ts';
 import { onTopics } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
+import { checkDistinct, groupIdOf, memberIdOf, offsetPlace } from './group-requests.ts';
 
 /** The election of a controller takes less. */
 const CURRENT_WITHIN_MS = 5_000;

@@ -1,18 +1,18 @@
 // GroupService.FindCoordinator. Any broker can respond. The first call in a cluster creates `__consumer_offsets`.
 
-import { isFailure, type Failure } from '@tidemark/core';
 import type { TopicImage } from '@tidemark/controller';
+import { coordinatorOf } from '@tidemark/coordinators';
+import { isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
   type Coordinator,
   type FindCoordinatorRequestOutput,
   type FindCoordinatorResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { coordinatorOf } from '@tidemark/runtime';
-import { clientEndpoint } from '../cluster/metadata-answers.ts';
 import { onGroups } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
+import { clientEndpoint } from '../cluster/metadata-answers.ts';
 
 /** Time to wait for the creation of the topic, in ms. The client retries after that. */
 const CREATION_MS = 5_000;

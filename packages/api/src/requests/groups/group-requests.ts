@@ -1,5 +1,6 @@
 // Shared by the consumer group handlers: calls the coordinator and validates group ids and partitions.
 
+import type { ResponseOf } from '@tidemark/coordinators';
 import { failure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import type {
   GroupId,
@@ -16,7 +17,6 @@ import {
   type GroupPartitionResult,
   type WireError,
 } from '@tidemark/messages';
-import type { ResponseOf } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import type { Call } from '../../request.ts';
 

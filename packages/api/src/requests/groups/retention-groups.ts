@@ -1,7 +1,8 @@
 // The topics that keep the unfinished records of a share group (`share.retention.groups`).
 
-import { failure, isFailure, RETENTION_GROUPS_CONFIG, retentionGroupsOf, type Failure } from '@tidemark/core';
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { NodeContext } from '../../node.ts';
 import type { Call } from '../../request.ts';
 import { decided } from '../decided.ts';

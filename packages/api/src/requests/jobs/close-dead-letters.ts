@@ -1,12 +1,12 @@
 // LogService.CloseDeadLetters: resends or discards open dead letters. A resend moves content, so it needs permission at both ends.
 
+import type { ClosedDeadLetters } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
   type CloseDeadLettersRequestOutput,
   type CloseDeadLettersResponse,
 } from '@tidemark/messages';
-import type { ClosedDeadLetters } from '@tidemark/runtime';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';

@@ -1,8 +1,8 @@
 // LogService.CountJobs: the number of jobs in each state, in one partition.
 
+import type { PartitionJobs } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, type CountJobsRequestOutput, type CountJobsResponse } from '@tidemark/messages';
-import type { PartitionJobs } from '@tidemark/runtime';
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';

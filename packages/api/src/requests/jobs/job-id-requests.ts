@@ -2,7 +2,7 @@
 
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
-import type { Partition } from '@tidemark/runtime';
+import type { Partition } from '@tidemark/replica';
 import type { BrokerContext } from '../../node.ts';
 import { checkAddress, type WirePartition } from '../partitions.ts';
 

@@ -1,15 +1,10 @@
 // What the requests about jobs and dead letters have in common. Each names a group and one partition, whose leader responds.
 
+import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
 import { levelTooLow } from '@tidemark/controller';
-import {
-  failure,
-  isFailure,
-  isTooLong,
-  MAX_STRING_BYTES,
-  type AclOperation,
-  type Failure,
-} from '@tidemark/core';
-import type { DeadLetterIndex, PartitionAddress } from '@tidemark/runtime';
+import type { DeadLetterIndex } from '@tidemark/coordinators';
+import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
+import type { PartitionAddress } from '@tidemark/replica';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';
 import type { Call } from '../../request.ts';

@@ -1,5 +1,6 @@
 // LogService.ListJobs: unfinished records of a share group, with their content.
 
+import type { ListedJob } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
@@ -9,7 +10,6 @@ import {
   type ListJobsResponse,
 } from '@tidemark/messages';
 import type { JobState } from '@tidemark/queue';
-import type { ListedJob } from '@tidemark/runtime';
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { readyQuota } from '../../quotas/ready-quota.ts';

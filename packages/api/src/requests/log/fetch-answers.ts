@@ -2,14 +2,14 @@
 // a batch codec.
 
 import { failure, type Failure, isFailure, joinBytes } from '@tidemark/core';
-import { AbortedFilter, RecordCursor } from '@tidemark/record';
 import {
   failureDetail,
   type FetchAnswer,
   type FetchedRecordAnswer,
   type FetchPartitionOutput,
 } from '@tidemark/messages';
-import type { SessionPush } from '@tidemark/runtime';
+import { AbortedFilter, RecordCursor } from '@tidemark/record';
+import type { SessionPush } from '@tidemark/replica';
 import type { BrokerContext } from '../../node.ts';
 
 const NO_PARTS: readonly Uint8Array[] = [];

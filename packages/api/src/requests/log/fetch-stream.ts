@@ -2,17 +2,21 @@
 // is read, but no more. A reader that stops reading therefore holds at most two pushes in memory.
 
 import { BufferLease, isFailure, type IsolationLevel } from '@tidemark/core';
-import { MalformedRequest } from '@tidemark/messages';
-import type { FetchAnswer, FetchPartitionOutput, FetchStreamRequestOutput } from '@tidemark/messages';
-import type { FetchSession, SessionPush } from '@tidemark/runtime';
-import type { BrokerContext } from '../../node.ts';
-import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
+import {
+  MalformedRequest,
+  type FetchAnswer,
+  type FetchPartitionOutput,
+  type FetchStreamRequestOutput,
+} from '@tidemark/messages';
+import type { FetchSession, SessionPush } from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
+import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
+import type { BrokerContext } from '../../node.ts';
+import { checkAddress } from '../partitions.ts';
 import { fetchAnswerOf } from './fetch-answers.ts';
 import { checkFetchPartition } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { watchStall } from './stalled-reader.ts';
-import { checkAddress } from '../partitions.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
 const MAX_READER_ID_LENGTH = 64;

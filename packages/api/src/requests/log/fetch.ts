@@ -7,16 +7,16 @@ import {
   type FetchRequestOutput,
   type FetchResponseAnswer,
 } from '@tidemark/messages';
-import { sizeOf, type FetchOutcome, type FetchPartition, type PartitionAddress } from '@tidemark/runtime';
-import type { BrokerContext } from '../../node.ts';
+import { sizeOf, type FetchOutcome, type FetchPartition, type PartitionAddress } from '@tidemark/replica';
+import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import type { BrokerContext } from '../../node.ts';
 import type { RequestSpan } from '../../ports.ts';
+import { defineRequest, type Call } from '../../request.ts';
+import { answerPartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partitions.ts';
 import { decodeAll, fetchAnswerOf, MAX_DECODED_BYTES } from './fetch-answers.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { watchStall } from './stalled-reader.ts';
-import { checkedByHandler } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partitions.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
 export const DEFAULT_PARTITION_BYTES = 1024 * 1024;

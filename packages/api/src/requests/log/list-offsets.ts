@@ -2,9 +2,9 @@
 
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import { failureDetail, type ListOffsetsRequestOutput, type ListOffsetsResponse } from '@tidemark/messages';
-import type { OffsetQuery } from '@tidemark/runtime';
-import type { BrokerContext } from '../../node.ts';
+import type { OffsetQuery } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
 import { answerPartitions, checkEpoch } from '../partitions.ts';
 import { isolationLevelOf } from './isolation-level.ts';

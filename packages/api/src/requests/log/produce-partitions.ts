@@ -3,13 +3,6 @@
 
 import { BufferLease, encodeUtf8, failure, type Failure, isFailure, isSparseView } from '@tidemark/core';
 import {
-  BatchBuilder,
-  type RecordHeader,
-  type RejectedBatches,
-  DELAY_HEADER,
-  DELIVER_AT_HEADER,
-} from '@tidemark/record';
-import {
   failureDetail,
   MalformedRequest,
   type ProduceAnswer,
@@ -17,13 +10,20 @@ import {
   type ProduceRequestOutput,
   type ProduceResponseAnswer,
 } from '@tidemark/messages';
-import type { AcksLevel, ProduceOutcome, ProducePartition, PartitionAddress } from '@tidemark/runtime';
+import {
+  BatchBuilder,
+  type RecordHeader,
+  type RejectedBatches,
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+} from '@tidemark/record';
+import type { AcksLevel, ProduceOutcome, ProducePartition, PartitionAddress } from '@tidemark/replica';
 import type { BrokerContext } from '../../node.ts';
+import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { answerPartitions, checkEpoch } from '../partitions.ts';
 import type { ProducePermission } from './produce-permission.ts';
-import type { RequestSpan } from '../../ports.ts';
 
 /** Used when `timeout_ms` is 0. Same as the default of request.timeout.ms in Kafka's producer. */
 const DEFAULT_TIMEOUT_MS = 30_000;

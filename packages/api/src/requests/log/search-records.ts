@@ -9,7 +9,7 @@ import {
   type SearchRecordsRequestOutput,
   type SearchRecordsResponse,
 } from '@tidemark/messages';
-import type { FoundRecord, PartitionAddress, RecordSearchRequest } from '@tidemark/runtime';
+import type { FoundRecord, PartitionAddress, RecordSearchRequest } from '@tidemark/replica';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';

@@ -1,9 +1,10 @@
 // Converts errors of the metadata quorum for responses. NOT_CONTROLLER errors include the address of the active controller.
 
-import { failure, listenerKind, type Failure } from '@tidemark/core';
+import { listenerKind } from '@tidemark/config';
+import { failure, type Failure } from '@tidemark/core';
 import { failureDetail, type ControllerHint, type WireError } from '@tidemark/messages';
-import type { QuorumContext } from './quorum-context.ts';
 import { clientEndpoint } from '../cluster/metadata-answers.ts';
+import type { QuorumContext } from './quorum-context.ts';
 
 /** The active controller's address on the listener on which the request arrived, or else on its first client listener. */
 export function controllerHint({ metadata, listenerName }: QuorumContext): ControllerHint | undefined {

@@ -1,8 +1,10 @@
 // The parts of a node that the cluster and quorum handlers need: the metadata replica and access to the active controller. A subset of
 // NodeContext, so that tests need to provide less.
 
-import type { BrokerConfig, Clock } from '@tidemark/core';
-import type { DiskStatus, MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/runtime';
+import type { BrokerConfig } from '@tidemark/config';
+import type { Clock } from '@tidemark/core';
+import type { DiskStatus } from '@tidemark/node';
+import type { MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/quorum';
 
 export type { ReplicaStatus as ReplicaProgress, VoterChange } from '@tidemark/raft';
 

@@ -1,17 +1,17 @@
 // ScheduleService.PutRecurringRecords.
 
-import { failure, isFailure } from '@tidemark/core';
 import { levelTooLow } from '@tidemark/controller';
+import { validateRecurring } from '@tidemark/coordinators';
+import { failure, isFailure } from '@tidemark/core';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
-import { validateRecurring } from '@tidemark/runtime';
 import { checkScheduledSize, CronSchedule, isUnixCron } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import { ownerOf } from '../../access/owner-policy.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node.ts';
+import { readyQuota } from '../../quotas/ready-quota.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { contentBytes, payloadOf } from './schedule-content.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
 import { answerEach, requesterOf } from './schedule-requests.ts';
 
 const MAX_NAME_LENGTH = 249;

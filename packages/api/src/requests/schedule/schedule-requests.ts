@@ -2,6 +2,12 @@
 // way to `__schedules`.
 
 import {
+  deliveryOutcome,
+  type CallAnswer,
+  type CallRequest,
+  type ScheduleCall,
+} from '@tidemark/coordinators';
+import {
   failure,
   isFailure,
   isInternalTopic,
@@ -10,13 +16,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
-import {
-  deliveryOutcome,
-  type CallAnswer,
-  type CallRequest,
-  type Partition,
-  type ScheduleCall,
-} from '@tidemark/runtime';
+import type { Partition } from '@tidemark/replica';
 import type { Requester } from '@tidemark/schedule';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node.ts';

@@ -2,7 +2,7 @@
 // could have brokers write the same dead letter any number of times.
 
 import { isFailure, TidemarkError } from '@tidemark/core';
-import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/runtime';
+import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/replica';
 import type { BrokerContext } from '../../node.ts';
 import { readyQuota } from '../../quotas/ready-quota.ts';
 import type { Call } from '../../request.ts';

@@ -8,7 +8,7 @@ import type {
   ShareAcknowledgeTypeOutput,
 } from '@tidemark/messages';
 import type { Acknowledgement, AcknowledgeType } from '@tidemark/queue';
-import type { PartitionAddress } from '@tidemark/runtime';
+import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';

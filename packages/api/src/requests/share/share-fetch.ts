@@ -1,6 +1,7 @@
 // A member of a share group gets records, which it has locked then (KIP-932). The response's memory is released when it has been sent or the
 // client has disconnected.
 
+import { sizeOfDeliveries, type Delivery, type SharePartitionLeader } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import {
   MalformedRequest,
@@ -8,7 +9,6 @@ import {
   type ShareFetchRequestOutput,
   type ShareFetchResponseAnswer,
 } from '@tidemark/messages';
-import { sizeOfDeliveries, type Delivery, type SharePartitionLeader } from '@tidemark/runtime';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';

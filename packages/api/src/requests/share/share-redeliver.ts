@@ -2,7 +2,7 @@
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { ShareRedeliverRequestOutput, ShareRedeliverResponse } from '@tidemark/messages';
-import type { PartitionAddress } from '@tidemark/runtime';
+import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node.ts';

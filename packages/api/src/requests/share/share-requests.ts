@@ -1,6 +1,7 @@
 // Shared by the requests of share group members.
 
-import { isFailure, isTooLong, MAX_STRING_BYTES, type Failure, type TopicId } from '@tidemark/core';
+import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { isFailure, type Failure, type TopicId } from '@tidemark/core';
 import {
   errorDetail,
   failureDetail,

@@ -7,7 +7,7 @@ import {
   type AddPartitionsToTxnRequestOutput,
   type AddPartitionsToTxnResponse,
 } from '@tidemark/messages';
-import { findTopicIn } from '@tidemark/runtime';
+import { findTopicIn } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';

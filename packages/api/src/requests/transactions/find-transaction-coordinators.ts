@@ -1,5 +1,6 @@
 // TransactionService.FindTransactionCoordinators. Any broker can respond. The first call in a cluster creates `__transaction_state`.
 
+import { coordinatorOf } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
@@ -7,7 +8,6 @@ import {
   type FindTransactionCoordinatorsResponse,
   type TransactionCoordinator,
 } from '@tidemark/messages';
-import { coordinatorOf } from '@tidemark/runtime';
 import { onTransactionalIds } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';

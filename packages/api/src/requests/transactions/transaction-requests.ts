@@ -1,5 +1,6 @@
 // Shared by the transaction handlers: calls the coordinator and converts the fields of requests.
 
+import type { TransactionResponseOf } from '@tidemark/coordinators';
 import {
   failure,
   isFailure,
@@ -16,7 +17,6 @@ import type {
   TransactionalId,
   TransactionReply,
 } from '@tidemark/transaction';
-import type { TransactionResponseOf } from '@tidemark/runtime';
 import type { BrokerContext } from '../../node.ts';
 import type { Call } from '../../request.ts';
 

@@ -7,12 +7,13 @@ import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Admin, ClusterDescription } from '@tidemark/client';
-import { brokerConfigs, parseProperties, REDACTED, VERSION } from '@tidemark/core';
+import { brokerConfigs, parseProperties, REDACTED } from '@tidemark/config';
+import { VERSION } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { tarArchive, type ArchivedFile } from '../../output/tar-archive.ts';
-import { lookTimeoutMs } from './cluster.ts';
 import { hostPort } from './cluster-view.ts';
+import { lookTimeoutMs } from './cluster.ts';
 
 interface BundleOptions {
   readonly file?: string;

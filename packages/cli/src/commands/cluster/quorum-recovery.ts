@@ -5,9 +5,9 @@ import {
   describeProblems,
   nodeRole,
   resolveConfig,
-  TidemarkError,
   type BrokerConfig,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';

@@ -6,8 +6,8 @@ import {
   RATE_LIMIT_WINDOW_CONFIG,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
-  TidemarkError,
-} from '@tidemark/core';
+} from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { formatMs } from '../../output/quantity.ts';

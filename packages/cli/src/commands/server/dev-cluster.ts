@@ -1,8 +1,8 @@
 // Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts those that exit. The ports start at `--port` in
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
-import { aborted, freePorts, isFreePort, keepRunning, ServerProcess } from '@tidemark/processes';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { aborted, freePorts, isFreePort, keepRunning, ServerProcess } from '@tidemark/launcher';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 

@@ -1,10 +1,10 @@
 // Implements `tidemark dev`: runs one server for development (`dev-cluster.ts` runs several). It uses the default port, so that other
 // commands find it without flags. The data is kept in `--dir`, or in a temporary folder that is removed at the end.
-import { startBroker, StartupError } from '@tidemark/broker';
-import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/core';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { startBroker, StartupError } from '@tidemark/broker';
+import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';

@@ -1,14 +1,14 @@
 // Implements `tidemark server`. Collects the configuration inputs. The broker package handles signals, logging and exit codes.
-import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import {
   brokerConfigs,
   describeProblems,
   resolveConfig,
   type BrokerConfig,
   type ConfigInputs,
-} from '@tidemark/core';
+} from '@tidemark/config';
 import { parseAssignments, write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 import { brokerCount } from '../../host/host-layout.ts';

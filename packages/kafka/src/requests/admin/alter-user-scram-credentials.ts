@@ -2,7 +2,7 @@
 
 import { requests } from '@tidemark/api';
 import { isScramMechanism } from '@tidemark/core';
-import { scramVerifierOf } from '@tidemark/rpc';
+import { scramVerifierOf } from '@tidemark/net';
 import { alterUserScramCredentials } from '../../messages/alter-user-scram-credentials.ts';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from './partition-errors.ts';

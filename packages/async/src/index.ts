@@ -1,0 +1,3 @@
+export * from './byte-budget.ts';
+export * from './periodic-task.ts';
+export { Pauses, RetryPause, retried } from './pauses.ts';

@@ -1,0 +1,163 @@
+// The table of broker settings, with the rules that involve several settings.
+
+import { configTable, type Config, type ConfigRule } from '../config.ts';
+import type { ConfigSpec } from '../descriptor.ts';
+import { aliasDefaults, aliasRule } from '../kafka/kafka-aliases.ts';
+import { kafkaCompatibility } from '../kafka/kafka-compatibility.ts';
+import { kafkaSpecOf } from '../kafka/kafka-settings.ts';
+import type { ConfigProblem } from '../problem.ts';
+import { listenerSpecOf } from '../security/security-configs.ts';
+import { securityRule } from '../security/security-rules.ts';
+import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
+import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
+import { defaultHostId, hostRule } from './host-configs.ts';
+import { advertisedRule, listenerNamesRule } from './listener-rules.ts';
+import { nodeRole, roleListenersRule, roleRule, sessionRule } from './node-role.ts';
+
+const groupRules: readonly ConfigRule<BrokerSpecs>[] = [
+  (config: Config<BrokerSpecs>) => {
+    const longest = config.get('group.max.session.timeout.ms');
+    return config.get('group.min.session.timeout.ms') <= longest
+      ? []
+      : [
+          config.problem(
+            'group.min.session.timeout.ms',
+            `is above group.max.session.timeout.ms (${longest}), so no member could join`,
+            'Lower it, or raise group.max.session.timeout.ms.',
+          ),
+        ];
+  },
+  (config: Config<BrokerSpecs>) => {
+    const sessionTimeoutMs = config.get('group.consumer.session.timeout.ms');
+    return config.get('group.consumer.heartbeat.interval.ms') < sessionTimeoutMs
+      ? []
+      : [
+          config.problem(
+            'group.consumer.heartbeat.interval.ms',
+            `is not below group.consumer.session.timeout.ms (${sessionTimeoutMs}), so every member would be removed`,
+            'Lower it, or raise group.consumer.session.timeout.ms.',
+          ),
+        ];
+  },
+];
+
+const rules: readonly ConfigRule<BrokerSpecs>[] = [
+  aliasRule,
+  roleRule,
+  sessionRule,
+  hostRule,
+  (config) =>
+    config.get('log.dirs').length === 1
+      ? []
+      : [config.problem('log.dirs', 'this version supports exactly one log directory', 'Set one directory.')],
+  listenerNamesRule,
+  roleListenersRule,
+  advertisedRule,
+  ...groupRules,
+  securityRule,
+  (config) =>
+    atLeast(
+      config,
+      'socket.request.max.bytes',
+      'message.max.bytes',
+      'a request must be able to hold one batch',
+    ),
+  (config) =>
+    atLeast(
+      config,
+      'max.inflated.batch.bytes',
+      'message.max.bytes',
+      'a batch must still fit after decompression',
+    ),
+  (config) =>
+    atLeast(
+      config,
+      'queued.max.request.bytes',
+      'socket.request.max.bytes',
+      'the queue must be able to hold one request',
+    ),
+  (config) =>
+    atLeast(
+      config,
+      'queued.max.response.bytes',
+      'fetch.max.bytes',
+      'the queue must be able to hold one response',
+    ),
+];
+
+type SizeKey =
+  | 'socket.request.max.bytes'
+  | 'max.inflated.batch.bytes'
+  | 'queued.max.request.bytes'
+  | 'queued.max.response.bytes'
+  | 'message.max.bytes'
+  | 'fetch.max.bytes';
+
+function atLeast(
+  config: BrokerConfig,
+  larger: SizeKey,
+  smaller: SizeKey,
+  why: string,
+): readonly ConfigProblem[] {
+  if (config.get(larger) >= config.get(smaller)) return [];
+  const cause = `is below ${smaller} (${config.get(smaller)}), but ${why}`;
+  return [config.problem(larger, cause, `Raise it to ${config.get(smaller)} or more, or lower ${smaller}.`)];
+}
+
+/** A limit that Kafka does not have grows with the size that it must hold. */
+const defaultOrSize =
+  (limit: SizeKey, size: SizeKey) =>
+  (config: BrokerConfig): number =>
+    Math.max(brokerSpecs[limit].default as number, config.get(size));
+
+/** A single-node cluster can only have one replica. */
+const oneIfAlone =
+  (otherwise: number) =>
+  (config: BrokerConfig): number =>
+    nodeRole(config).membership === 'alone' ? 1 : otherwise;
+
+const keys = {
+  title: 'broker',
+  specs: brokerSpecs,
+  family: (name: string) => listenerSpecOf(name) ?? kafkaSpecOf(name),
+};
+
+export const brokerConfigs = configTable<BrokerSpecs>({
+  ...keys,
+  compatibility: kafkaCompatibility(keys),
+  derived: {
+    ...aliasDefaults,
+    listeners: (config) =>
+      isKafkaConfig(config)
+        ? defaultKafkaListeners(config)
+        : (brokerSpecs.listeners.default as readonly string[]),
+    'host.id': defaultHostId,
+    'auto.create.topics.enable': isKafkaConfig,
+    'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
+    'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
+    'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
+    'offsets.topic.replication.factor': oneIfAlone(3),
+    'transaction.state.log.replication.factor': oneIfAlone(3),
+    'transaction.state.log.min.isr': oneIfAlone(2),
+    'share.coordinator.state.topic.replication.factor': oneIfAlone(3),
+    'share.coordinator.state.topic.min.isr': oneIfAlone(2),
+    // A configuration of Kafka cannot name this topic, and may have fewer than three brokers.
+    'schedules.topic.replication.factor': (config) =>
+      isKafkaConfig(config) ? config.get('offsets.topic.replication.factor') : oneIfAlone(3)(config),
+    'schedules.topic.min.isr': oneIfAlone(2),
+    'min.insync.replicas': (config) => (config.get('default.replication.factor') >= 3 ? 2 : 1),
+  },
+  rules,
+  elsewhere: {
+    ...Object.fromEntries(
+      Object.entries(brokerSpecs).flatMap(([name, { topicOverride = name }]: [string, ConfigSpec]) =>
+        topicOverride === name ? [] : [[topicOverride, `The broker setting is called ${name}.`]],
+      ),
+    ),
+    'leader.replication.throttled.replicas': 'This is a topic setting; set it on the topic.',
+    'follower.replication.throttled.replicas': 'This is a topic setting; set it on the topic.',
+    'zookeeper.connect': 'Tidemark does not use ZooKeeper; remove it.',
+    'controlled.shutdown.max.retries': 'Use controlled.shutdown.timeout.ms.',
+    'controlled.shutdown.retry.backoff.ms': 'Use controlled.shutdown.timeout.ms.',
+  },
+});

@@ -1,0 +1,59 @@
+// Checks that the names in `listeners`, `advertised.listeners` and Kafka's settings for listener roles fit together.
+
+import type { ConfigProblem } from '../problem.ts';
+import type { BrokerConfig } from './broker-configs.ts';
+import {
+  brokerAdvertisedListeners,
+  configuredListeners,
+  configuredName,
+  interBrokerListener,
+} from './broker-listeners.ts';
+import { isWildcardHost } from './listeners.ts';
+
+export function listenerNamesRule(config: BrokerConfig): readonly ConfigProblem[] {
+  const listeners = configuredListeners(config);
+  const controllers = config.get('controller.listener.names').map((name) => name.toUpperCase());
+  const problems = listeners.flatMap((listener) => {
+    const { name, kind } = listener;
+    const first = listeners.find((other) => other.name === name)!;
+    if (first !== listener) {
+      const cause = `${configuredName(first)} and ${configuredName(listener)} are both the listener ${name}`;
+      return [config.problem('listeners', cause, 'Remove or rename one of them.')];
+    }
+    if (controllers.indexOf(configuredName(listener)) > 0) {
+      const cause = `${configuredName(listener)} is a second controller listener, but nodes use only one`;
+      return [config.problem('listeners', cause, `Remove it and keep ${controllers[0]!}.`)];
+    }
+    if (name === kind || kind === 'CLIENT' || kind === 'KAFKA') return [];
+    const remedy = 'Only client listeners can have a suffix: there is one PEER and one HTTP listener.';
+    return [config.problem('listeners', `${kind} cannot have a suffix`, remedy)];
+  });
+  const isBroker = config.get('process.roles').includes('broker');
+  if (
+    isBroker &&
+    config.get('inter.broker.listener.name') !== '' &&
+    interBrokerListener(config) === undefined
+  ) {
+    const cause = `is not among listeners (${listeners.map(configuredName).join(', ')})`;
+    problems.push(config.problem('inter.broker.listener.name', cause, 'Use one of them, or remove it.'));
+  }
+  return problems;
+}
+
+export function advertisedRule(config: BrokerConfig): readonly ConfigProblem[] {
+  const names = configuredListeners(config).map(configuredName);
+  return brokerAdvertisedListeners(config).flatMap((listener) => {
+    if (listener.isImplicit === true) return [];
+    const name = configuredName(listener);
+    if (!names.includes(name)) {
+      const cause = `${name} is not among listeners (${names.join(', ')})`;
+      const remedy = `Add ${name} to listeners, or remove it from advertised.listeners.`;
+      return [config.problem('advertised.listeners', cause, remedy)];
+    }
+    // An empty host stands for the host name of the machine.
+    if (listener.host === '' || !isWildcardHost(listener.host)) return [];
+    const cause = `${name} advertises "${listener.host}", which clients cannot connect to`;
+    const remedy = 'Set the host name or address at which clients can reach this node.';
+    return [config.problem('advertised.listeners', cause, remedy)];
+  });
+}

@@ -1,0 +1,48 @@
+export * from './broker/broker-configs.ts';
+export * from './broker/broker-listeners.ts';
+export * from './broker/broker-rules.ts';
+export { initialClusterId } from './kafka/kafka-compatibility.ts';
+export * from './client/client-configs.ts';
+export { parseOffsetReset, type OffsetReset } from './group/offset-reset.ts';
+export type { ConfigOverrides } from './overrides.ts';
+export { saslLogin } from './client/client-security-configs.ts';
+export {
+  Config,
+  descriptors,
+  type ConfigEntry,
+  type ConfigKeys,
+  type ConfigRule,
+  type ConfigSetting,
+  type ConfigTable,
+  configTable,
+  specOf,
+  type IgnoredSetting,
+} from './config.ts';
+export * from './descriptor.ts';
+export * from './environment.ts';
+export * from './group/group-overrides.ts';
+export {
+  hostDirectoryName,
+  hostNodeId,
+  MAX_HOST_BROKERS,
+  nodeIdsWithDirectory,
+} from './broker/host-configs.ts';
+export * from './broker/listeners.ts';
+export * from './no-limit.ts';
+export { nodeRole, type NodeRole, type QuorumMembership } from './broker/node-role.ts';
+export * from './broker/quorum-voters.ts';
+export * from './problem.ts';
+export * from './security/principal-mapping.ts';
+export * from './security/principals.ts';
+export * from './properties.ts';
+export * from './topic/replication-throttle.ts';
+export { parseQuantity, similarQuantity } from './quantity.ts';
+export * from './resolve.ts';
+export * from './security/security-configs.ts';
+export * from './security/security-rules.ts';
+export * from './security/security-protocol.ts';
+export * from './group/share-filter.ts';
+export * from './client/queue-consumer-configs.ts';
+export * from './group/share-retry.ts';
+export * from './topic/topic-configs.ts';
+export * from './value.ts';

@@ -1,0 +1,258 @@
+// The cluster's metadata at one offset of the metadata log. Images are immutable and share structure, so readers can keep them, and a new
+// image costs only what has changed. Only replay (image-draft.ts) creates new images.
+
+import {
+  METADATA_VERSION,
+  type BrokerEpoch,
+  type BrokerId,
+  type ProducerId,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import { NO_ACCESS, type AccessImage } from '../access.ts';
+import { deadLetterOwnerTable, type DeadLetterOwner } from '../dead-letter-owners.ts';
+import type { Endpoint } from '../fields.ts';
+import { groupConfigTable } from '../group-configs.ts';
+import { formatLevels, type Format } from '../metadata-version.ts';
+import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
+import type { ImageTables } from './image-table.ts';
+import type { PartitionImage } from './partition-image.ts';
+import { PersistentMap } from './persistent-map.ts';
+import { EMPTY_INDEX, IndexUpdate, NO_HOLDINGS, type Holdings, type ReplicaIndex } from './replica-index.ts';
+
+export interface TopicImage {
+  readonly name: TopicName;
+  readonly id: TopicId;
+  /** `partitions[i].partition` is `i`. Contains at least one partition. */
+  readonly partitions: readonly PartitionImage[];
+  /** The topic's overrides. Other configs come from the broker. */
+  readonly configs: ReadonlyMap<string, string>;
+}
+
+export interface BrokerImage {
+  readonly id: BrokerId;
+  readonly epoch: BrokerEpoch;
+  readonly incarnationId: string;
+  readonly endpoints: readonly Endpoint[];
+  /** Empty if no rack is configured. */
+  readonly rack: string;
+  /** `host.id`, if the broker has one. */
+  readonly hostId?: string | undefined;
+  /** A fenced broker can neither lead partitions nor join the ISR. */
+  readonly fenced: boolean;
+  /** Id of the broker's log directory. */
+  readonly directoryId: string;
+  /** The broker has requested a shutdown. Its current incarnation can neither lead partitions nor join the ISR. */
+  readonly inControlledShutdown: boolean;
+  /**
+   * During a controlled shutdown, the offset of the last record that removed a duty from the broker. It may stop once it leads nothing
+   * and all live brokers have applied that record. Otherwise -1.
+   */
+  readonly controlledShutdownOffset: number;
+}
+
+/** The contents of an image, for the builder. */
+export interface ImageParts {
+  readonly offset: number;
+  readonly clusterId: string;
+  readonly features: ReadonlyMap<string, number>;
+  readonly brokers: ReadonlyMap<BrokerId, BrokerImage>;
+  readonly topics: PersistentMap<TopicId, TopicImage>;
+  /** Topic ids by metric name, which must be unique; see `metricName`. */
+  readonly topicIds: PersistentMap<string, TopicId>;
+  readonly partitionCount: number;
+  /** Those of all brokers have the key null. */
+  readonly brokerConfigs: ReadonlyMap<BrokerId | null, ReadonlyMap<string, string>>;
+  readonly nextProducerId: ProducerId;
+  readonly tables: ImageTables;
+  /** Part of `tables`. */
+  readonly access: AccessImage;
+}
+
+const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
+
+/**
+ * Metric names replace `.` with `_`, so `a.b` and `a_b` would collide. Like Kafka (`Topic.hasCollision`), the controller rejects the
+ * second of two such topics.
+ */
+export function metricName(topic: string): string {
+  return topic.replaceAll('.', '_');
+}
+
+export class MetadataImage {
+  readonly parts: ImageParts;
+  #index: ReplicaIndex | undefined;
+
+  /** `index` is passed if it was kept up to date. Otherwise, it is computed on first access. */
+  constructor(parts: ImageParts, index?: ReplicaIndex) {
+    // The result of a spread can get a new hidden class each time. Each change of the metadata would then deoptimize the code of all requests.
+    this.parts = {
+      offset: parts.offset,
+      clusterId: parts.clusterId,
+      features: parts.features,
+      brokers: parts.brokers,
+      topics: parts.topics,
+      topicIds: parts.topicIds,
+      partitionCount: parts.partitionCount,
+      brokerConfigs: parts.brokerConfigs,
+      nextProducerId: parts.nextProducerId,
+      tables: parts.tables,
+      access: parts.access,
+    };
+    this.#index = index;
+  }
+
+  /** The image before the first record. */
+  static empty(): MetadataImage {
+    return new MetadataImage(
+      {
+        offset: -1,
+        clusterId: '',
+        features: new Map(),
+        brokers: new Map(),
+        topics: PersistentMap.empty(),
+        topicIds: PersistentMap.empty(),
+        partitionCount: 0,
+        brokerConfigs: new Map(),
+        nextProducerId: 0 as ProducerId,
+        tables: {},
+        access: NO_ACCESS,
+      },
+      EMPTY_INDEX,
+    );
+  }
+
+  /** Offset of the last applied record; -1 before the first. */
+  get offset(): number {
+    return this.parts.offset;
+  }
+
+  /** Empty until the cluster is registered. */
+  get clusterId(): string {
+    return this.parts.clusterId;
+  }
+
+  /** 0 if the feature is not in use. */
+  featureLevel(feature: string): number {
+    return this.parts.features.get(feature) ?? 0;
+  }
+
+  /** The cluster's level of `metadata.version`. 0 until the cluster is registered. It never decreases. */
+  get metadataVersion(): number {
+    return this.featureLevel(METADATA_VERSION);
+  }
+
+  /** Whether the cluster has been raised to the level of `format`, so that every node can read it. */
+  allows(format: Format): boolean {
+    return this.metadataVersion >= formatLevels[format];
+  }
+
+  get topicCount(): number {
+    return this.parts.topics.size;
+  }
+
+  /** Total for all topics. */
+  get partitionCount(): number {
+    return this.parts.partitionCount;
+  }
+
+  /** The order is arbitrary, but always the same for the same topics. */
+  topics(): Iterable<TopicImage> {
+    return this.parts.topics.values();
+  }
+
+  topicByName(name: string): TopicImage | undefined {
+    const topic = this.topicByMetricName(name);
+    return topic?.name === name ? topic : undefined;
+  }
+
+  /** The topic with this name, or with a name that has the same metric name. */
+  topicByMetricName(name: string): TopicImage | undefined {
+    const id = this.parts.topicIds.get(metricName(name));
+    return id === undefined ? undefined : this.parts.topics.get(id);
+  }
+
+  topicById(id: TopicId): TopicImage | undefined {
+    return this.parts.topics.get(id);
+  }
+
+  /** Sorted by id. */
+  brokers(): readonly BrokerImage[] {
+    return [...this.parts.brokers.values()];
+  }
+
+  broker(id: number): BrokerImage | undefined {
+    return this.parts.brokers.get(id as BrokerId);
+  }
+
+  /** The topic's overrides. Empty if the topic does not exist. */
+  topicConfigs(name: string): ReadonlyMap<string, string> {
+    return this.topicByName(name)?.configs ?? NO_CONFIGS;
+  }
+
+  /** Dynamic configs of a broker, or with '' those of all brokers. */
+  brokerConfigs(id: BrokerId | ''): ReadonlyMap<string, string> {
+    return this.parts.brokerConfigs.get(id === '' ? null : id) ?? NO_CONFIGS;
+  }
+
+  /** The overrides of a group. It need not exist. */
+  groupConfigs(groupId: string): ReadonlyMap<string, string> {
+    return groupConfigTable.of(this.parts).get(groupId)?.configs ?? NO_CONFIGS;
+  }
+
+  /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
+  deadLetterOwner(groupId: string): DeadLetterOwner | undefined {
+    return deadLetterOwnerTable.of(this.parts).get(groupId);
+  }
+
+  /** The IDs of groups with overrides. */
+  configuredGroups(): readonly string[] {
+    return [...groupConfigTable.of(this.parts).values()].map(({ groupId }) => groupId);
+  }
+
+  /** Credentials, ACLs and quotas. */
+  get access(): AccessImage {
+    return this.parts.access;
+  }
+
+  /** Index of replicas by broker. */
+  get index(): ReplicaIndex {
+    this.#index ??= indexOf(this.topics());
+    return this.#index;
+  }
+
+  holdings(id: BrokerId): Holdings {
+    return this.index.brokers.get(id) ?? NO_HOLDINGS;
+  }
+
+  /** Whether the broker may lead partitions and join the ISR: it is registered, unfenced and not shutting down. */
+  isActive(id: BrokerId): boolean {
+    const broker = this.parts.brokers.get(id);
+    return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;
+  }
+
+  /**
+   * Whether other replicas are preferred as leaders (`broker.drained`). A drained broker stays in sync and can lead if no other replica
+   * can.
+   */
+  isDrained(id: BrokerId): boolean {
+    return this.brokerConfigs(id).get('broker.drained') === 'true';
+  }
+
+  /** The first producer id that was not assigned to a broker yet. */
+  get nextProducerId(): ProducerId {
+    return this.parts.nextProducerId;
+  }
+
+  /** The last deletion of a topic with this name, if it is remembered. The name may be in use again. */
+  deletedTopic(name: TopicName): DeletedTopic | undefined {
+    return deletedTopicTable.of(this.parts).get(name);
+  }
+}
+
+/** Computes the index from all partitions. */
+export function indexOf(topics: Iterable<TopicImage>): ReplicaIndex {
+  const update = new IndexUpdate(EMPTY_INDEX);
+  for (const { id, partitions } of topics) update.topic(id, [], partitions);
+  return update.build();
+}

@@ -1,0 +1,76 @@
+// The image with which a cluster continues after it has lost the majority of its voters. The lost voters may have committed changes that
+// no surviving copy has, and brokers and clients may have acted on them. Therefore every counter jumps over the values that they can have
+// used: metadata offsets and with them broker epochs, leader and partition epochs, and producer ids.
+
+import {
+  METADATA_VERSION,
+  type BrokerId,
+  type LeaderEpoch,
+  type PartitionEpoch,
+  type ProducerId,
+} from '@tidemark/core';
+import { NO_LEADER } from '../fields.ts';
+import { formatLevels } from '../metadata-version.ts';
+import { MetadataImage } from './metadata-image.ts';
+import type { PartitionImage } from './partition-image.ts';
+
+const EPOCH_GAP = 100_000;
+const OFFSET_GAP = 1e9;
+const PRODUCER_ID_GAP = 1e10;
+/** Counters also jump to the time since 2025, so that a second recovery from the same copy does not reuse the values of the first. */
+const CLOCK_ORIGIN_MS = Date.UTC(2025, 0, 1);
+/** Leaves half of the 31 bits of an epoch if the clock is far ahead. */
+const MAX_CLOCK_SECONDS = 2 ** 30;
+
+/**
+ * All brokers are fenced at once, and in-sync replicas become eligible leader replicas (KIP-966). Otherwise a survivor would leave the ISR
+ * when it registers, and lost brokers would stay in it. `survivors` are the brokers that are known to have their disks. One of them leads a
+ * partition if all of its eligible replicas turn out to be lost. `wallMs` is the current time.
+ */
+export function recoveredImage(
+  image: MetadataImage,
+  survivors: ReadonlySet<BrokerId>,
+  wallMs: number,
+): MetadataImage {
+  const { parts } = image;
+  const seconds = Math.min(Math.floor((wallMs - CLOCK_ORIGIN_MS) / 1000), MAX_CLOCK_SECONDS);
+  let { topics } = parts;
+  for (const topic of image.topics()) {
+    const partitions = topic.partitions.map((partition) => recoveredPartition(partition, survivors, seconds));
+    topics = topics.set(topic.id, { ...topic, partitions });
+  }
+  const level = Math.max(image.metadataVersion, formatLevels.quorumRecovery);
+  return new MetadataImage({
+    ...parts,
+    offset: Math.max(parts.offset + OFFSET_GAP, seconds * 1e4),
+    features: new Map(parts.features).set(METADATA_VERSION, level),
+    brokers: new Map([...parts.brokers].map(([id, broker]) => [id, { ...broker, fenced: true }])),
+    topics,
+    nextProducerId: Math.max(parts.nextProducerId + PRODUCER_ID_GAP, seconds * 1e5) as ProducerId,
+  });
+}
+
+function recoveredPartition(
+  partition: PartitionImage,
+  survivors: ReadonlySet<BrokerId>,
+  seconds: number,
+): PartitionImage {
+  const { replicas, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch } = partition;
+  const byCompleteness = [
+    ...(leader === NO_LEADER ? [] : [leader]),
+    ...isr,
+    ...elr,
+    ...lastKnownElr,
+    ...replicas,
+  ];
+  const jump = Math.max(EPOCH_GAP, seconds - leaderEpoch);
+  return {
+    ...partition,
+    leader: NO_LEADER,
+    isr: [],
+    elr: replicas.filter((id) => isr.includes(id) || elr.includes(id)),
+    lastKnownElr: [byCompleteness.find((id) => survivors.has(id)) ?? byCompleteness[0]!],
+    leaderEpoch: (leaderEpoch + jump) as LeaderEpoch,
+    partitionEpoch: (partitionEpoch + jump) as PartitionEpoch,
+  };
+}

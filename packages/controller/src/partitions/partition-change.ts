@@ -1,0 +1,223 @@
+// Decides all changes of a partition: ISR, eligible replicas, leader and epochs. A record with a leader increments the leader epoch, and
+// every record increments the partition epoch. The rules match Kafka's PartitionChangeBuilder with eligible leader replicas (KIP-966) and
+// reassignment (KIP-455).
+//
+// The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last leader is remembered, or another
+// replica if its disk was lost. A partition is thus never given up while a replica exists that may have its records.
+
+import type { BrokerId, TopicId } from '@tidemark/core';
+import { NO_LEADER, type LeaderId } from '../fields.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
+import type { PartitionChangeRecord } from '../metadata-record.ts';
+
+/** The requested changes. Undefined fields stay unchanged. */
+export interface WantedChange {
+  readonly isr?: readonly BrokerId[];
+  readonly replicas?: readonly BrokerId[];
+  readonly adding?: readonly BrokerId[];
+  readonly removing?: readonly BrokerId[];
+  /** A replica that may have lost records after an unclean restart. It leaves the ISR and ELR. */
+  readonly unclean?: BrokerId;
+  /** A replica that has lost all records because its disk was replaced. Any other replica has at least as many. */
+  readonly emptied?: BrokerId | undefined;
+  /** Begins a new leader epoch even if the leader stays, so that it forgets the progress of its followers. */
+  readonly newEpoch?: boolean;
+  /** The leader has updated the ISR after its election; see LeaderRecoveryState. */
+  readonly recovered?: boolean;
+  /**
+   * `online` (default) keeps the current leader if it may lead. `preferred` chooses the first replica if it may lead. `unclean` is like
+   * `online`, but chooses an out-of-sync replica if there is no other.
+   */
+  readonly election?: 'online' | 'preferred' | 'unclean';
+}
+
+export interface PartitionRules {
+  /** Neither fenced nor shutting down. */
+  readonly isActive: (id: BrokerId) => boolean;
+  /** `broker.drained`: other replicas are preferred as leaders. */
+  readonly isDrained: (id: BrokerId) => boolean;
+  /** Effective `min.insync.replicas` for a partition with this number of replicas. */
+  readonly minInSync: (replicaCount: number) => number;
+  /** The topic's `flush.policy`. If undefined, each broker's own policy applies. */
+  readonly flushPolicy?: 'ack' | 'os' | undefined;
+  /** `unclean.leader.election.enable`. */
+  readonly mayElectUnclean: boolean;
+}
+
+interface Target {
+  replicas: readonly BrokerId[];
+  isr: readonly BrokerId[];
+  elr: readonly BrokerId[];
+  adding: readonly BrokerId[];
+  removing: readonly BrokerId[];
+}
+
+interface Elected {
+  readonly leader: LeaderId;
+  readonly isUnclean: boolean;
+}
+
+/** Returns the record for the change, or undefined if nothing changes. */
+export function changePartition(
+  topicId: TopicId,
+  before: PartitionImage,
+  wanted: WantedChange,
+  rules: PartitionRules,
+): PartitionChangeRecord | undefined {
+  const target = targetOf(before, wanted);
+  completeReassignment(target);
+  target.elr = eligibleReplicas(before, target, wanted, rules);
+  const { leader, isUnclean } = electLeader(before, target, wanted, rules);
+  const isRemoving = before.replicas.some((id) => !target.replicas.includes(id));
+  if (leader !== NO_LEADER && !target.isr.includes(leader)) {
+    // The leader was an eligible replica or elected uncleanly. No other replica is certain to have all of its records.
+    target.isr = [leader];
+    // A single in-sync replica may be sufficient now, because the minimum can be lowered while there is no leader.
+    const isEnough = rules.minInSync(target.replicas.length) <= 1;
+    target.elr = isUnclean || isEnough ? [] : target.elr.filter((id) => id !== leader);
+  }
+  const lastKnownElr = lastKnownLeader(before, target, leader, wanted, rules);
+  const recovery = isUnclean ? 'recovering' : wanted.recovered ? 'recovered' : before.leaderRecoveryState;
+  return unlessEmpty({
+    type: 'partitionChange',
+    topicId,
+    partition: before.partition,
+    replicas: unlessSame(target.replicas, before.replicas),
+    isr: unlessSame(target.isr, before.isr),
+    // Setting the leader increments its epoch. This is also necessary when replicas are removed, to distinguish their fetches from those
+    // of current members.
+    leader: leader !== before.leader || isRemoving || wanted.newEpoch === true ? leader : undefined,
+    elr: unlessSame(target.elr, before.elr),
+    lastKnownElr: unlessSame(lastKnownElr, before.lastKnownElr),
+    leaderRecoveryState: recovery === before.leaderRecoveryState ? undefined : recovery,
+    addingReplicas: unlessSame(target.adding, before.addingReplicas),
+    removingReplicas: unlessSame(target.removing, before.removingReplicas),
+  });
+}
+
+function targetOf(
+  before: PartitionImage,
+  { isr, replicas, adding, removing, unclean }: WantedChange,
+): Target {
+  const wantedIsr = isr ?? before.isr;
+  return {
+    replicas: replicas ?? before.replicas,
+    isr: unclean === undefined ? wantedIsr : wantedIsr.filter((id) => id !== unclean),
+    elr: before.elr,
+    adding: adding ?? before.addingReplicas,
+    removing: removing ?? before.removingReplicas,
+  };
+}
+
+/**
+ * A reassignment is complete when all added replicas are in sync. If the number of replicas decreases, all remaining ones must be in
+ * sync, since the partition could otherwise be left with a single available replica.
+ */
+function completeReassignment(target: Target): void {
+  const { replicas, isr, adding, removing } = target;
+  if (adding.length === 0 && removing.length === 0) return;
+  const remaining = replicas.filter((id) => !removing.includes(id));
+  const mustBeInSync = removing.length > adding.length ? remaining : adding;
+  if (!mustBeInSync.every((id) => isr.includes(id))) return;
+  target.replicas = remaining;
+  target.isr = isr.filter((id) => remaining.includes(id));
+  target.adding = [];
+  target.removing = [];
+}
+
+/**
+ * A replica that leaves an ISR below min.insync.replicas has all committed records, and will keep having them, because nothing is
+ * committed below the minimum. Once enough replicas are in sync again, they can commit records without it, so it is no longer eligible.
+ */
+function eligibleReplicas(
+  before: PartitionImage,
+  { replicas, isr }: Target,
+  { unclean }: WantedChange,
+  { minInSync }: PartitionRules,
+): readonly BrokerId[] {
+  if (isr.length >= minInSync(replicas.length)) return [];
+  const hasCommitted = (id: BrokerId) => before.isr.includes(id) || before.elr.includes(id);
+  return replicas.filter((id) => hasCommitted(id) && !isr.includes(id) && id !== unclean);
+}
+
+/** The first replica on a broker that is not drained, or the first one if all are drained. */
+export function preferredLeader(
+  replicas: readonly BrokerId[],
+  isDrained: PartitionRules['isDrained'],
+): BrokerId {
+  return replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
+}
+
+/**
+ * Chooses an active replica from the ISR, or from the ELR if the ISR is empty. If both are empty, chooses the last leader: it may have
+ * lost records, but no other replica is certain to have more. Each group is in order of preference. Other out-of-sync replicas are only
+ * chosen if that is allowed.
+ */
+function electLeader(
+  before: PartitionImage,
+  { replicas, isr, elr }: Target,
+  { election = 'online' }: WantedChange,
+  { isActive, isDrained, mayElectUnclean }: PartitionRules,
+): Elected {
+  const mayLead = (id: LeaderId): id is BrokerId =>
+    id !== NO_LEADER && (isr.length > 0 ? isr : elr).includes(id) && isActive(id);
+  const clean = (leader: BrokerId) => ({ leader, isUnclean: false });
+  const preferred = preferredLeader(replicas, isDrained);
+  if (election === 'preferred' && mayLead(preferred)) return clean(preferred);
+  if (mayLead(before.leader)) return clean(before.leader);
+  const next = replicas.find((id) => mayLead(id) && !isDrained(id)) ?? replicas.find(mayLead);
+  if (next !== undefined) return clean(next);
+  const unclean = (leader: BrokerId) => ({ leader, isUnclean: true });
+  if (isr.length === 0 && elr.length === 0) {
+    const last = before.lastKnownElr[0];
+    if (last !== undefined && replicas.includes(last) && isActive(last)) return unclean(last);
+  }
+  if (election === 'unclean' || mayElectUnclean) {
+    const any = replicas.find(isActive);
+    if (any !== undefined) return unclean(any);
+  }
+  return { leader: NO_LEADER, isUnclean: false };
+}
+
+/**
+ * Remembers the last leader from the time when the ISR becomes empty until there is a leader again. If it has lost its disk, another
+ * replica takes its place, because the others would otherwise truncate their logs to nothing.
+ */
+function lastKnownLeader(
+  before: PartitionImage,
+  { replicas, isr }: Target,
+  leader: LeaderId,
+  { emptied }: WantedChange,
+  { isActive }: PartitionRules,
+): readonly BrokerId[] {
+  if (leader !== NO_LEADER) return [];
+  const kept = before.lastKnownElr.filter((id) => replicas.includes(id));
+  const isKept = isr.length > 0 || before.leader === NO_LEADER || !replicas.includes(before.leader);
+  const [last] = isKept ? kept : [before.leader];
+  if (last === undefined) return [];
+  if (last !== emptied) return [last];
+  // Continue after the lost replica, so that several lost disks in a row do not lead back to the first.
+  const at = replicas.indexOf(last);
+  const others = [...replicas.slice(at + 1), ...replicas.slice(0, at)];
+  return [others.find(isActive) ?? others[0] ?? last];
+}
+
+function unlessSame<T>(list: readonly T[], before: readonly T[]): readonly T[] | undefined {
+  const isSame = list.length === before.length && list.every((member, at) => member === before[at]);
+  return isSame ? undefined : list;
+}
+
+const FIELDS = [
+  'replicas',
+  'isr',
+  'leader',
+  'elr',
+  'lastKnownElr',
+  'leaderRecoveryState',
+  'addingReplicas',
+  'removingReplicas',
+] as const;
+
+function unlessEmpty(record: PartitionChangeRecord): PartitionChangeRecord | undefined {
+  return FIELDS.some((field) => record[field] !== undefined) ? record : undefined;
+}

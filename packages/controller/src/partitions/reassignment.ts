@@ -1,0 +1,31 @@
+// Reassignments (KIP-455). During a reassignment, `replicas` contains the target replicas, preferred leader first, followed by those to
+// remove. `addingReplicas` and `removingReplicas` tell them apart. The change that brings all added replicas in sync also completes the
+// reassignment; see `changePartition`.
+
+import type { BrokerId, TopicName } from '@tidemark/core';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
+import { isReassigning } from '../image/replica-index.ts';
+import { topicsOf } from './partition-settling.ts';
+
+export interface OngoingReassignment {
+  readonly topic: TopicName;
+  readonly partition: PartitionImage;
+}
+
+/** Ongoing reassignments by topic. The cost depends only on their number, not on the size of the cluster. */
+export function listReassignments(image: MetadataImage): readonly OngoingReassignment[] {
+  return [...topicsOf(image, image.index.reassigning)].flatMap(({ name, partitions }) =>
+    partitions.filter(isReassigning).map((partition) => ({ topic: name, partition })),
+  );
+}
+
+/** The replicas before the ongoing reassignment, which cancelling it restores. */
+export function originalReplicas({ replicas, addingReplicas }: PartitionImage): readonly BrokerId[] {
+  return addingReplicas.length === 0 ? replicas : replicas.filter((id) => !addingReplicas.includes(id));
+}
+
+/** The replicas after the ongoing reassignment. */
+export function targetReplicas({ replicas, removingReplicas }: PartitionImage): readonly BrokerId[] {
+  return removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id));
+}

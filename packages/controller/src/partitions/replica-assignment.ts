@@ -1,0 +1,135 @@
+// Creates the records of new partitions, with replicas placed by the controller or given by the request, and validates the latter.
+
+import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import {
+  failure,
+  hostCount,
+  type BrokerId,
+  type Failure,
+  type LeaderEpoch,
+  type PartitionEpoch,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
+import type { CommandContext } from '../commands/command.ts';
+import { signed } from '../fields.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { PartitionRecord } from '../metadata-record.ts';
+import { placeReplicas } from './replica-placer.ts';
+
+/** Broker ids, preferred leader first, for each partition. */
+export const replicaAssignments = listOf(struct({ partition: signed, replicas: listOf(signed) }));
+
+export type Placement = { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] } | Failure;
+
+/** Places partitions on registered brokers that are not shutting down. This includes fenced brokers if at least one broker is unfenced. */
+export function automaticPlacement(
+  { image, prng }: CommandContext,
+  partitionCount: number,
+  replicationFactor: number,
+): Placement {
+  // As in Kafka, a broker that is shutting down gets no new replicas, but a fenced one may return.
+  const registered = image.brokers().filter(({ inControlledShutdown }) => !inControlledShutdown);
+  const undrained = registered.filter(({ id }) => !image.isDrained(id));
+  const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
+  const brokers = isEnough ? undrained : registered;
+  if (replicationFactor > brokers.length) {
+    return failure(
+      'INVALID_REPLICATION_FACTOR',
+      `The replication factor is ${replicationFactor}, but only ${brokers.length} broker${brokers.length === 1 ? ' is' : 's are'} registered and not shutting down.`,
+    );
+  }
+  const hosts = hostCount(brokers);
+  if (replicationFactor > hosts) {
+    return failure(
+      'INVALID_REPLICATION_FACTOR',
+      `The replication factor is ${replicationFactor}, but the ${brokers.length} brokers are on only ${hosts} host${hosts === 1 ? '' : 's'} (host.id). Each replica needs a host of its own.`,
+    );
+  }
+  if (brokers.every(({ fenced }) => fenced)) {
+    return failure(
+      'INVALID_REPLICATION_FACTOR',
+      'All brokers are fenced, so a new partition would have no leader.',
+    );
+  }
+  return { ok: true, replicas: placeReplicas(brokers, partitionCount, replicationFactor, prng) };
+}
+
+/**
+ * Validates manual assignments for the partitions from `first` on, and sorts them. Partition numbers must be consecutive. Each partition
+ * needs `replicationFactor` replicas (or as many as the first partition) on registered brokers of different hosts, one of which can lead.
+ */
+export function manualPlacement(
+  image: MetadataImage,
+  assignments: TypeOf<typeof replicaAssignments>,
+  first: number,
+  replicationFactor: number | undefined,
+): Placement {
+  const refuse = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
+  const sorted = assignments.toSorted((a, b) => a.partition - b.partition);
+  const factor = replicationFactor ?? sorted[0]?.replicas.length ?? 0;
+  for (const [index, { partition, replicas }] of sorted.entries()) {
+    if (partition !== first + index) {
+      const found =
+        index > 0 && partition === sorted[index - 1]!.partition
+          ? 'appears more than once'
+          : 'does not follow';
+      return refuse(
+        `Assign consecutive partitions, starting with ${first}: partition ${partition} ${found}.`,
+      );
+    }
+    if (replicas.length === 0) return refuse(`Partition ${partition} has no replicas.`);
+    if (replicas.length !== factor) {
+      return refuse(`Partition ${partition} has ${replicas.length} replicas; it must have ${factor}.`);
+    }
+    if (new Set(replicas).size < replicas.length)
+      return refuse(`Partition ${partition} is assigned to a broker more than once.`);
+    const unknown = replicas.find((id) => image.broker(id) === undefined);
+    if (unknown !== undefined) {
+      return refuse(`Partition ${partition} is assigned to broker ${unknown}, which is not registered.`);
+    }
+    const shared = sharedHost(image, replicas);
+    if (shared !== undefined) return refuse(`Partition ${partition}: ${shared}`);
+    if (!replicas.some((id) => image.isActive(id as BrokerId))) {
+      return refuse(
+        `All brokers of partition ${partition} are fenced or shutting down, so it would have no leader.`,
+      );
+    }
+  }
+  return { ok: true, replicas: sorted.map(({ replicas }) => replicas as readonly BrokerId[]) };
+}
+
+/** Returns an error message if two of the brokers are on one host. */
+export function sharedHost(image: MetadataImage, replicas: readonly number[]): string | undefined {
+  const seen = new Map<string, number>();
+  for (const id of replicas) {
+    const hostId = image.broker(id)?.hostId;
+    if (hostId === undefined) continue;
+    const other = seen.get(hostId);
+    if (other !== undefined) {
+      return `Brokers ${other} and ${id} are both on host ${hostId} (host.id). Each replica needs a host of its own.`;
+    }
+    seen.set(hostId, id);
+  }
+  return undefined;
+}
+
+/** The first active replica becomes the leader, and all active replicas are in sync. */
+export function partitionRecord(
+  image: MetadataImage,
+  topicId: TopicId,
+  partition: number,
+  replicas: readonly BrokerId[],
+): PartitionRecord {
+  const isr = replicas.filter((id) => image.isActive(id));
+  return {
+    type: 'partition',
+    topicId,
+    partition: partition as PartitionIndex,
+    replicas,
+    isr,
+    leader: isr[0] ?? -1,
+    leaderEpoch: 0 as LeaderEpoch,
+    partitionEpoch: 0 as PartitionEpoch,
+  };
+}

@@ -1,0 +1,270 @@
+// Coordinates one partition of an internal topic during one leadership of this broker: loads the partition into its shard, serves requests,
+// and resigns. This class decides whether to accept a request; `coordinator-turns.ts` executes it.
+//
+// Contract: created when the leadership begins; `end` is the last call. Requests are served only after all loaded records are committed,
+// and only while the controllers are reachable. Every request gets a response.
+
+import { Pauses } from '@tidemark/async';
+import {
+  partitionName,
+  failure,
+  NO_OUTPUT,
+  type Failure,
+  type Shard,
+  type ShardOutput,
+  type ShardTime,
+  type ShardTypes,
+} from '@tidemark/core';
+import type { PartitionWatcher } from '@tidemark/replica';
+import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
+import { CoordinatorTurns, type Outcome } from './coordinator-turns.ts';
+import { answered, ParkedRequests, type Asking } from './parked-requests.ts';
+import { loadPartition } from './partition-loader.ts';
+
+export type CoordinatorState = 'loading' | 'active' | 'failed' | 'over';
+
+/** A request without its `requestId`. */
+export type Unnumbered<R> = R extends unknown ? Omit<R, 'requestId'> : never;
+
+const ISOLATED = failure(
+  'COORDINATOR_NOT_AVAILABLE',
+  'the coordinator has lost its connection to the controllers',
+);
+const ABANDONED = failure('REQUEST_TIMED_OUT', 'the client has disconnected');
+
+export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatcher {
+  protected readonly options: CoordinatedPartitionOptions;
+  protected readonly pauses: Pauses;
+  readonly #shard: Shard<T>;
+  readonly #parked = new ParkedRequests();
+  readonly #turns: CoordinatorTurns<T>;
+  #committedTo = -1;
+  #isLoaded = false;
+  #state: CoordinatorState = 'loading';
+  /** Requests were rejected since the last tick because the controllers were unreachable. */
+  #wasIsolated = false;
+  #failure: Failure | undefined;
+
+  constructor(options: CoordinatedPartitionOptions, shard: Shard<T>) {
+    this.options = options;
+    this.pauses = new Pauses(options.clock);
+    this.#shard = shard;
+    this.#turns = new CoordinatorTurns({
+      ...options,
+      shard,
+      parked: this.#parked,
+      isActive: () => this.#state === 'active',
+      tick: (time) => this.#tick(time),
+      onForeignWrite: (why) => this.#fail(why),
+      onReverted: (endOffset) => this.onReverted?.(endOffset),
+    });
+  }
+
+  get state(): CoordinatorState {
+    return this.#state;
+  }
+
+  get waitingRequests(): number {
+    return this.#parked.count;
+  }
+
+  get waitingBytes(): number {
+    return this.#parked.bytes;
+  }
+
+  get uncommittedBytes(): number {
+    return this.#turns.uncommittedBytes;
+  }
+
+  begin(): void {
+    this.options.partition.watch(this);
+    this.#load().catch(this.options.onFatal);
+  }
+
+  /** Called when this broker stops leading the partition or shuts down. */
+  end(): void {
+    if (this.#state === 'over') return;
+    this.#state = 'over';
+    this.options.partition.unwatch(this);
+    this.pauses.close();
+    this.#turns.resign();
+  }
+
+  /** `payloadBytes`: what the request keeps in memory while it waits, apart from its names. */
+  ask(request: Unnumbered<T['request']>, payloadBytes = 0): Asking<T['reply']['response']> {
+    const refused = this.refusal() ?? this.overload(payloadBytes);
+    return refused === undefined ? this.submit(request, payloadBytes) : answered(refused);
+  }
+
+  /** Why the partition currently cannot answer requests. Reads must check it, too. */
+  refusal(): Failure | undefined {
+    switch (this.#state) {
+      case 'over':
+        return failure('NOT_COORDINATOR');
+      case 'failed':
+        return this.#failure;
+      case 'loading':
+        return failure(
+          'COORDINATOR_LOAD_IN_PROGRESS',
+          this.#isLoaded
+            ? `${this.name} has records that are not yet committed, because too few in-sync replicas are available`
+            : `this broker is still loading ${this.name}`,
+        );
+      case 'active':
+        // Another broker may be the coordinator by now, so the state here may be outdated.
+        return this.options.leading.isIsolated ? ISOLATED : undefined;
+    }
+  }
+
+  progressed(): void {
+    this.#watermarkMoved();
+  }
+
+  disturbed(): void {
+    this.#watermarkMoved();
+    if (!this.options.leading.isIsolated) return;
+    this.#wasIsolated = true;
+    // These requests cannot complete here, so clients must look up the coordinator again.
+    if (this.#state !== 'active') return;
+    this.#turns.input((time) => this.#shard.answerParked?.(ISOLATED, time) ?? NO_OUTPUT);
+  }
+
+  fellShort(why: Failure): void {
+    this.#turns.fellShort(why);
+  }
+
+  protected get name(): string {
+    const { topic, index } = this.options.partition;
+    return partitionName(topic, index);
+  }
+
+  /** End offset of all replayed records. */
+  protected get endOffset(): number {
+    return this.#turns.endOffset;
+  }
+
+  /** Called once, when the partition begins to serve requests. */
+  protected onActive?(): void;
+  /** Called when records have been committed. The shard may only learn of them after this call. */
+  protected onCommitted?(): void;
+  /** Called when records from `endOffset` on were reverted. */
+  protected onReverted?(endOffset: number): void;
+
+  /** The error names the exceeded limit. A rejected request had no effect and can be retried. */
+  protected overload(payloadBytes: number): Failure | undefined {
+    const { maxWaitingRequests, maxWaitingBytes, maxUncommittedBytes } = this.options.limits;
+    const { waitingRequests, uncommittedBytes } = this;
+    if (waitingRequests >= maxWaitingRequests) {
+      return tooMuch(`${waitingRequests} requests are waiting for the coordinator`);
+    }
+    const waitingBytes = this.options.waitingBytes();
+    if (waitingBytes > 0 && waitingBytes + payloadBytes > maxWaitingBytes) {
+      return tooMuch(`${waitingBytes} bytes of requests are waiting for the coordinator`);
+    }
+    if (uncommittedBytes < maxUncommittedBytes) return undefined;
+    return tooMuch(`${uncommittedBytes} bytes are waiting to be committed in ${this.name}`);
+  }
+
+  /** Passes a request to the shard without further checks. */
+  protected submit(request: Unnumbered<T['request']>, payloadBytes = 0): Asking<T['reply']['response']> {
+    const { requestId, answer } = this.#parked.park(payloadBytes);
+    this.#turns.input((time) => this.#shard.handle({ ...request, requestId }, time));
+    return { answer, cancel: () => this.#parked.settle(requestId, ABANDONED) };
+  }
+
+  /**
+   * Calls `next` until it returns no records, in writes that each fit into one batch. Other requests can run in between. Resolves with false
+   * when a write failed. At most `maxUncommittedBytes` plus one batch are uncommitted.
+   */
+  protected async writeAll(
+    next: (time: ShardTime, maxRecords: number) => ShardOutput<T>,
+    maxRecordsPerWrite: number,
+  ): Promise<boolean> {
+    const { limits, onError } = this.options;
+    let maxRecords = maxRecordsPerWrite;
+    for (;;) {
+      if (this.refusal() !== undefined) return false;
+      if (this.uncommittedBytes >= limits.maxUncommittedBytes) {
+        await this.pauses.wait(limits.retryMs);
+        continue;
+      }
+      let outcome = 'failed' as Outcome;
+      this.#turns.input(
+        (time) => next(time, maxRecords),
+        (came) => {
+          outcome = came;
+        },
+      );
+      if (outcome === 'tooLarge' && maxRecords > 1) maxRecords = Math.floor(maxRecords / 2);
+      else if (outcome === 'tooLarge') {
+        const cause = failure('MESSAGE_TOO_LARGE', 'a single record is too large for a batch');
+        onError(cause, `writing to ${this.name}`);
+        return false;
+      } else if (outcome !== 'written') return outcome === 'nothing';
+      await this.pauses.wait(0);
+    }
+  }
+
+  async #load(): Promise<void> {
+    const { partition } = this.options;
+    // Tells the state about the high watermark after each chunk, even if it has not moved, so that it keeps a single version of records
+    // below it.
+    const onChunk = (): void => this.#turns.committed(partition.highWatermark);
+    const failed = await loadPartition(this.options, this.#shard, this.pauses, onChunk);
+    if (this.#state === 'over') return;
+    if (failed !== undefined) {
+      this.#fail(failed);
+      return;
+    }
+    this.#isLoaded = true;
+    this.#activate();
+  }
+
+  /** Starts serving once all replayed records are committed. */
+  #activate(): void {
+    const { partition, leading } = this.options;
+    const { highWatermark } = partition;
+    if (!this.#isLoaded || this.#state !== 'loading' || highWatermark < leading.epochStartOffset) return;
+    this.#state = 'active';
+    this.#committedTo = highWatermark;
+    this.#turns.committed(highWatermark);
+    this.#turns.input((time) => this.#shard.activate(time));
+    this.onActive?.();
+  }
+
+  /** Timeouts do not expire while the broker is isolated, and restart afterwards, because the clients may have been alive. */
+  #tick(time: ShardTime): ShardOutput<T> {
+    const { leading, limits } = this.options;
+    if (leading.isIsolated) {
+      this.#wasIsolated = true;
+      return { ...NO_OUTPUT, nextDeadlineMs: time.nowMs + limits.retryMs };
+    }
+    const isBack = this.#wasIsolated;
+    this.#wasIsolated = false;
+    return (isBack ? this.#shard.renewDeadlines?.(time) : undefined) ?? this.#shard.tick(time);
+  }
+
+  #watermarkMoved(): void {
+    const { highWatermark } = this.options.partition;
+    const isServed = this.#state === 'loading' || this.#state === 'active';
+    if (isServed && highWatermark > this.#committedTo) {
+      this.#committedTo = highWatermark;
+      this.#turns.committed(highWatermark);
+      if (this.#state === 'active') this.onCommitted?.();
+    }
+    this.#activate();
+  }
+
+  #fail(failed: Failure): void {
+    this.#state = 'failed';
+    this.#failure = failure(
+      'COORDINATOR_NOT_AVAILABLE',
+      `${this.name} is not served until another broker becomes its leader or this broker restarts: ${failed.message}`,
+    );
+    this.options.onError(failed, `the coordinator of ${this.name} has stopped`);
+  }
+}
+
+function tooMuch(what: string): Failure {
+  return failure('COORDINATOR_LOAD_IN_PROGRESS', `${what}: try again later`);
+}

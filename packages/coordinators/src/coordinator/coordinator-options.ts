@@ -1,0 +1,50 @@
+// What a coordinator needs from its broker, and its limits.
+
+import type { Clock } from '@tidemark/core';
+import type { Codecs } from '@tidemark/record';
+import type { Partition, LeadingReplica } from '@tidemark/replica';
+
+export interface CoordinatorLimits {
+  /** Maximum number of waiting requests per partition: parked requests and writes. */
+  readonly maxWaitingRequests: number;
+  /** Maximum payload of the waiting requests, in bytes, over all partitions of this broker. */
+  readonly maxWaitingBytes: number;
+  /** Maximum number of written but uncommitted bytes per partition. */
+  readonly maxUncommittedBytes: number;
+  /** Approximate size of one read when a partition is loaded, in bytes. */
+  readonly loadChunkBytes: number;
+  /** `group.coordinator.append.linger.ms`: maximum time to collect records for the next batch while a batch is waiting for its commit. */
+  readonly appendLingerMs: number;
+  /** Delay between two attempts to read or to remove something, in ms. */
+  readonly retryMs: number;
+}
+
+export interface CoordinatorOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly limits: CoordinatorLimits;
+  /** How long a request waits for its records to be committed, and the setting that defines it, for errors. */
+  readonly commitTimeout: { readonly ms: number; readonly setting: string };
+  /** Called when a background task failed and will continue, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export interface CoordinatedPartitionOptions extends CoordinatorOptions {
+  readonly partition: Partition;
+  readonly leading: LeadingReplica;
+  /** Payload of the waiting requests in bytes, over all partitions of the coordinator. */
+  readonly waitingBytes: () => number;
+}
+
+const MIB = 1024 * 1024;
+
+export const defaultCoordinatorLimits: CoordinatorLimits = {
+  maxWaitingRequests: 10_000,
+  maxWaitingBytes: 32 * MIB,
+  maxUncommittedBytes: 16 * MIB,
+  loadChunkBytes: MIB / 4,
+  appendLingerMs: 5,
+  retryMs: 1_000,
+};

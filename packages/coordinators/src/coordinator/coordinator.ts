@@ -1,0 +1,136 @@
+// The partitions of one internal topic that this broker coordinates: one `CoordinatedPartition` per led partition and leadership. Finds the
+// partition of a request by the hash of its key, such as a group ID.
+//
+// Contract: call `follow` before the replica manager opens its partitions. Every request gets a response, at worst an error that names the
+// coordinator. `close` answers all waiting requests and rejects later ones.
+
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  partitionFor,
+  type BrokerId,
+  type Failure,
+  type ShardTypes,
+  type TopicName,
+} from '@tidemark/core';
+import type { Partition, LeadershipListener, LeadingReplica } from '@tidemark/replica';
+import type { CoordinatedPartition, CoordinatorState, Unnumbered } from './coordinated-partition.ts';
+import type { CoordinatedPartitionOptions, CoordinatorOptions } from './coordinator-options.ts';
+import { answered, type Asking } from './parked-requests.ts';
+
+export interface CoordinatorConfig<P> extends CoordinatorOptions {
+  readonly self: BrokerId;
+  readonly topic: TopicName;
+  /** What the keys stand for, for errors, such as `group`. */
+  readonly keyName: string;
+  /** The metadata image that the local partitions have applied. */
+  readonly image: () => MetadataImage;
+  /** Creates a partition with a new shard. */
+  readonly open: (options: CoordinatedPartitionOptions) => P;
+}
+
+/** For metrics. */
+export interface CoordinatorStatus {
+  readonly partitions: Readonly<Record<CoordinatorState, number>>;
+  readonly waitingRequests: number;
+  readonly uncommittedBytes: number;
+}
+
+export class Coordinator<
+  T extends ShardTypes,
+  P extends CoordinatedPartition<T> = CoordinatedPartition<T>,
+> implements LeadershipListener {
+  readonly #config: CoordinatorConfig<P>;
+  /** By partition index. Contains only current leaderships. */
+  readonly #led = new Map<number, { readonly leading: LeadingReplica; readonly served: P }>();
+  #unfollow: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(config: CoordinatorConfig<P>) {
+    this.#config = config;
+  }
+
+  /** `source` is a `ReplicaManager`. */
+  follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
+    this.#unfollow = source.followLeaderships(this);
+  }
+
+  began(partition: Partition, leading: LeadingReplica): void {
+    if (partition.topic !== this.#config.topic || this.#isClosed) return;
+    const waitingBytes = (): number => {
+      let sum = 0;
+      for (const each of this.#led.values()) sum += each.served.waitingBytes;
+      return sum;
+    };
+    const served = this.#config.open({ ...this.#config, partition, leading, waitingBytes });
+    this.#led.set(partition.index, { leading, served });
+    served.begin();
+  }
+
+  ended(partition: Partition, leading: LeadingReplica): void {
+    const led = partition.topic === this.#config.topic ? this.#led.get(partition.index) : undefined;
+    if (led?.leading !== leading) return;
+    this.#led.delete(partition.index);
+    led.served.end();
+  }
+
+  /** The partitions that this broker coordinates. */
+  get partitions(): readonly P[] {
+    return [...this.#led.values()].map(({ served }) => served);
+  }
+
+  /** Sends a request to the coordinator of `key`, if it is this broker. */
+  ask(key: string, request: Unnumbered<T['request']>): Asking<T['reply']['response']> {
+    const found = this.find(key);
+    return isFailure(found) ? answered(found) : found.ask(request);
+  }
+
+  /** The partition that coordinates `key`, or an error if this broker does not lead it. */
+  find(key: string): P | Failure {
+    const { topic: name, keyName, image, self } = this.#config;
+    const topic = image().topicByName(name);
+    if (topic === undefined) {
+      const message = `${name} does not exist yet: call FindCoordinator to create it`;
+      return failure('COORDINATOR_NOT_AVAILABLE', message);
+    }
+    const index = partitionFor(key, topic.partitions.length);
+    const led = this.#led.get(index);
+    if (led !== undefined) return led.served;
+    const { leader } = topic.partitions[index]!;
+    if (leader === self && !this.#isClosed) {
+      const message = `this broker is taking over ${name}-${index}: try again`;
+      return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
+    }
+    const whom = leader === -1 ? 'which has no coordinator at the moment' : `broker ${leader} does`;
+    return failure(
+      'NOT_COORDINATOR',
+      `this broker does not coordinate ${keyName} ${key.slice(0, 64)}, ${whom}: call FindCoordinator`,
+    );
+  }
+
+  /** The partition with this index, if this broker coordinates it. */
+  served(index: number): P | undefined {
+    return this.#led.get(index)?.served;
+  }
+
+  get status(): CoordinatorStatus {
+    const partitions = { loading: 0, active: 0, failed: 0, over: 0 };
+    let waitingRequests = 0;
+    let uncommittedBytes = 0;
+    for (const served of this.partitions) {
+      partitions[served.state] += 1;
+      waitingRequests += served.waitingRequests;
+      uncommittedBytes += served.uncommittedBytes;
+    }
+    return { partitions, waitingRequests, uncommittedBytes };
+  }
+
+  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  close(): void {
+    this.#isClosed = true;
+    this.#unfollow?.();
+    for (const served of this.partitions) served.end();
+    this.#led.clear();
+  }
+}

@@ -1,0 +1,86 @@
+// Creates an internal topic when a client first looks up a coordinator on any broker. Contract: at most one request to the controller at a
+// time, shared by all callers. The controller validates the request.
+
+import type { BrokerImage, CreateTopicsCommand, MetadataImage, TopicImage } from '@tidemark/controller';
+import {
+  partitionName,
+  failure,
+  isFailure,
+  partitionFor,
+  type Failure,
+  type TopicName,
+} from '@tidemark/core';
+import type { MetadataNode } from '@tidemark/quorum';
+
+export interface InternalTopicSettings {
+  readonly name: TopicName;
+  readonly partitionCount: number;
+  readonly replicationFactor: number;
+  /** The setting that defines the replication factor, for errors. */
+  readonly replicationFactorSetting: string;
+  /** Topic settings, such as `cleanup.policy`. */
+  readonly configs: Readonly<Record<string, string>>;
+}
+
+type Metadata = Pick<MetadataNode, 'image' | 'submit' | 'readBarrier' | 'isActive'>;
+
+export class InternalTopic {
+  readonly #metadata: Metadata;
+  readonly #settings: InternalTopicSettings;
+  #creating: Promise<Failure | undefined> | undefined;
+  /** Whether the controller has rejected the last attempt, so that a retry does not help until the cluster changes. */
+  isRejected = false;
+
+  constructor(metadata: Metadata, settings: InternalTopicSettings) {
+    this.#metadata = metadata;
+    this.#settings = settings;
+  }
+
+  /** Returns the topic and creates it if necessary, or returns the error. */
+  async ensure(timeoutMs: number): Promise<TopicImage | Failure> {
+    const { name } = this.#settings;
+    const known = this.#metadata.image.topicByName(name);
+    if (known !== undefined) return known;
+    this.#creating ??= this.#create(timeoutMs).finally(() => {
+      this.#creating = undefined;
+    });
+    const failed = await this.#creating;
+    if (failed !== undefined) return failed;
+    return (
+      this.#metadata.image.topicByName(name) ??
+      failure('COORDINATOR_NOT_AVAILABLE', `${name} is being created: try again`)
+    );
+  }
+
+  async #create(timeoutMs: number): Promise<Failure | undefined> {
+    const { name, partitionCount, replicationFactor, replicationFactorSetting, configs } = this.#settings;
+    const topic = { name, partitionCount, replicationFactor, assignments: [] };
+    const command: CreateTopicsCommand = {
+      type: 'createTopics',
+      validateOnly: false,
+      topics: [{ ...topic, configs: new Map(Object.entries(configs)) }],
+    };
+    const answer = await this.#metadata.submit(command, timeoutMs);
+    const refused = isFailure(answer) ? answer : answer.topics[0];
+    this.isRejected = false;
+    if (isFailure(refused) && refused.error !== 'TOPIC_ALREADY_EXISTS') {
+      this.isRejected = !isFailure(answer);
+      const needs =
+        refused.error === 'INVALID_REPLICATION_FACTOR'
+          ? `: it needs ${replicationFactor} brokers (${replicationFactorSetting}); start more brokers or lower the setting`
+          : '';
+      const message = `the internal topic ${name} could not be created${needs} (${refused.error}: ${refused.message})`;
+      return failure('COORDINATOR_NOT_AVAILABLE', message);
+    }
+    // This node's image must contain the topic before it responds.
+    if (!this.#metadata.isActive) await this.#metadata.readBarrier(timeoutMs);
+    return undefined;
+  }
+}
+
+/** The broker that coordinates `key`: the leader of its partition. */
+export function coordinatorOf(image: MetadataImage, topic: TopicImage, key: string): BrokerImage | Failure {
+  const index = partitionFor(key, topic.partitions.length);
+  const message = `${partitionName(topic.name, index)} has no leader: restart a broker that has an in-sync replica`;
+  return image.broker(topic.partitions[index]!.leader) ?? failure('COORDINATOR_NOT_AVAILABLE', message);
+}

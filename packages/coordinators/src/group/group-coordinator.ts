@@ -1,0 +1,278 @@
+// The consumer groups that this broker coordinates. Adds to `Coordinator` what only groups need: reads of offsets and groups, member ids,
+// offset retention, and the offsets of deleted topics.
+
+import { PeriodicTask } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  OFFSETS_TOPIC,
+  type BrokerId,
+  type Failure,
+  type PartitionIndex,
+  type Prng,
+  type ProducerId,
+  type TopicId,
+} from '@tidemark/core';
+import {
+  refreshIntervalMs,
+  type GroupDescription,
+  type GroupId,
+  type GroupReply,
+  type GroupRequest,
+  type GroupSettings,
+  type GroupSummary,
+  type GroupTypes,
+  type MemberId,
+  type OffsetPlace,
+} from '@tidemark/group';
+import type { LeadershipListener, TransactionMarker } from '@tidemark/replica';
+import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
+import { answered, type Asking } from '../coordinator/parked-requests.ts';
+import { GroupPartition } from './group-partition.ts';
+import type { ServedOffsets } from './offset-topics.ts';
+import type { ShareReset } from './share-groups.ts';
+import type { UninitializedPartition } from './share-initializer.ts';
+import type { FoundStart } from './share-starts.ts';
+import type { SharePlace, ShareStatePort } from './share-states.ts';
+
+export interface GroupCoordinatorOptions extends Omit<CoordinatorOptions, 'commitTimeout'> {
+  readonly self: BrokerId;
+  readonly prng: Prng;
+  readonly settings: GroupSettings;
+  /** `offsets.retention.check.interval.ms` */
+  readonly retentionCheckMs: number;
+  /** The metadata image that the local partitions have applied. */
+  readonly image: () => MetadataImage;
+  /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for both. */
+  readonly shareOffsets?: {
+    readonly start: (partition: UninitializedPartition) => Promise<FoundStart | Failure>;
+    readonly end: (partition: SharePlace) => Promise<FoundStart | Failure>;
+  };
+}
+
+/** Event sources: a `ReplicaManager` and the metadata that it applies. */
+export interface GroupCoordinatorSources {
+  followLeaderships(listener: LeadershipListener): () => void;
+  onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;
+}
+
+export type ResponseOf<T extends GroupReply['type']> = Extract<GroupReply, { readonly type: T }>['response'];
+
+export type AskingOf<T extends GroupReply['type']> = Asking<ResponseOf<T>>;
+
+type RequestOf<T extends GroupReply['type']> = Unnumbered<Extract<GroupRequest, { readonly type: T }>>;
+
+const START: FoundStart = { ok: true, offset: 0 };
+const NO_SHARE_STATES = failure('COORDINATOR_NOT_AVAILABLE', 'this broker has no access to share states');
+
+export class GroupCoordinator {
+  readonly #options: GroupCoordinatorOptions;
+  readonly #coordinator: Coordinator<GroupTypes, GroupPartition>;
+  #shareStates: ShareStatePort | undefined;
+  #stopListening: (() => void) | undefined;
+  #expiry: PeriodicTask | undefined;
+
+  constructor(options: GroupCoordinatorOptions) {
+    const { settings, image } = options;
+    this.#options = options;
+    this.#coordinator = new Coordinator({
+      ...options,
+      topic: OFFSETS_TOPIC,
+      keyName: 'group',
+      commitTimeout: { ms: settings.commitTimeoutMs, setting: 'offsets.commit.timeout.ms' },
+      open: (partition) =>
+        new GroupPartition(partition, settings, image, {
+          initialize: (share) => this.#initializeShare(share),
+          delete: async (share) => this.#shareStates?.delete(share),
+          reset: async (share) => this.#shareStates?.initialize(share),
+          describe: async (share) => this.#shareStates?.summary(share) ?? NO_SHARE_STATES,
+          end: async (share) => options.shareOffsets?.end(share) ?? START,
+        }),
+    });
+  }
+
+  /** Until this is called, share groups have no states, so that their members get partitions but cannot fetch. */
+  useShareStates(states: ShareStatePort): void {
+    this.#shareStates = states;
+  }
+
+  async #initializeShare(partition: UninitializedPartition): Promise<Failure | undefined> {
+    const start = (await this.#options.shareOffsets?.start(partition)) ?? START;
+    if (isFailure(start)) return start;
+    return this.#shareStates?.initialize({ ...partition, startOffset: start.offset });
+  }
+
+  /** Call this before the replica manager opens its partitions. */
+  follow(sources: GroupCoordinatorSources): void {
+    const { clock, retentionCheckMs, onError } = this.#options;
+    this.#coordinator.follow(sources);
+    this.#stopListening = sources.onImage((image, previous) => this.#imageChanged(image, previous));
+    this.#expiry = new PeriodicTask(
+      clock,
+      retentionCheckMs,
+      async () => {
+        for (const served of this.#coordinator.partitions) await served.expireOffsets();
+      },
+      (cause) => onError(cause, 'removing expired offsets'),
+    );
+  }
+
+  /** Sends a request to the group's coordinator, if it is this broker. */
+  ask<T extends GroupReply['type']>(request: RequestOf<T>): AskingOf<T> {
+    const asked = request as unknown as Unnumbered<GroupRequest>;
+    const found = this.#coordinator.find(asked.groupId);
+    return (isFailure(found) ? answered(found) : found.ask(asked)) as AskingOf<T>;
+  }
+
+  /**
+   * Calls `join`, which adds offsets of the group to a transaction, and returns its error. Also fails if the leadership changed in the
+   * meantime: the transaction may have ended, and only the coordinator that received its marker knows that. If offsets were stored now, the
+   * end of the producer's next transaction would replace newer ones with them.
+   */
+  async joined(
+    groupId: GroupId,
+    join: () => Promise<Failure | undefined>,
+    producerId: ProducerId,
+  ): Promise<Failure | undefined> {
+    const served = this.#coordinator.find(groupId);
+    if (isFailure(served)) return served;
+    const before = served.latestMarker(producerId);
+    const refused = served.refusal() ?? (await join());
+    if (refused !== undefined) return refused;
+    if (this.#coordinator.find(groupId) !== served) {
+      return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
+    }
+    // Older clients keep their epoch, so only the transaction coordinator can tell whether the marker has ended this transaction.
+    const marker = served.latestMarker(producerId);
+    if (marker === before || marker?.transactionVersion === 2) return undefined;
+    const message = 'a transaction of this producer ended while the group joined it: try again';
+    return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
+  }
+
+  /** Committed offsets of the given partitions. `undefined` selects all committed offsets of the group in existing topics. */
+  fetchOffsets(groupId: GroupId, places: readonly OffsetPlace[] | undefined): ServedOffsets {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.fetchOffsets(groupId, places);
+  }
+
+  /** Whether members of the group have recently committed offsets in transactions. */
+  usesTransactions(groupId: GroupId): boolean {
+    const found = this.#coordinator.find(groupId);
+    return !isFailure(found) && found.usesTransactions(groupId);
+  }
+
+  /** Returns the error for a member with an outdated epoch (KIP-848), or undefined. */
+  checkEpoch(groupId: GroupId, memberId: MemberId, memberEpoch: number): Failure | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.checkEpoch(groupId, memberId, memberEpoch);
+  }
+
+  /** Whether this broker knows the member as one that uses the new protocol (KIP-848). */
+  hasEpoch(groupId: string, memberId: string): boolean {
+    const found = this.#coordinator.find(groupId);
+    return !isFailure(found) && found.hasEpoch(groupId as GroupId, memberId as MemberId);
+  }
+
+  /** Returns undefined if the member is in this share group. Only members may fetch. */
+  checkShareMember(groupId: string, memberId: string): Failure | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.checkShareMember(groupId as GroupId, memberId as MemberId);
+  }
+
+  /** How far a share group is in each of its partitions. */
+  async shareOffsets(groupId: GroupId): ReturnType<GroupPartition['shareOffsets']> {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.shareOffsets(groupId);
+  }
+
+  /** Lets a share group without members continue at other offsets. Creates the group if necessary. */
+  async resetShares(
+    groupId: GroupId,
+    partitions: readonly ShareReset[],
+  ): ReturnType<GroupPartition['resetShares']> {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.resetShares(groupId, partitions);
+  }
+
+  /** Removes topics from a share group without members. */
+  async deleteShares(
+    groupId: GroupId,
+    topicIds: ReadonlySet<TopicId>,
+  ): Promise<{ readonly ok: true } | Failure> {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.deleteShares(groupId, topicIds);
+  }
+
+  describe(groupId: GroupId): { readonly ok: true; readonly group: GroupDescription } | Failure {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.describe(groupId);
+  }
+
+  /** Ends a transaction in one partition of `__consumer_offsets`. Resolves with undefined when that is committed. */
+  async endTransaction(index: PartitionIndex, marker: TransactionMarker): Promise<Failure | undefined> {
+    const served = this.#coordinator.served(index);
+    return served === undefined ? failure('NOT_COORDINATOR') : served.endTransaction(marker);
+  }
+
+  /** All groups that this broker coordinates, as far as they are loaded. `failure` is set if some are missing. */
+  list(): { readonly groups: readonly GroupSummary[]; readonly failure: Failure | undefined } {
+    const listed = this.#coordinator.partitions.map((served) => served.list());
+    const groups = listed.flatMap((each) => (each.ok ? each.groups : []));
+    return { groups, failure: listed.find(isFailure) };
+  }
+
+  /** Lists the groups of one `__consumer_offsets` partition at a time, so that the caller can yield in between. */
+  *listEach(): IterableIterator<readonly GroupSummary[]> {
+    for (const served of this.#coordinator.partitions) {
+      const listed = served.list();
+      if (listed.ok) yield listed.groups;
+    }
+  }
+
+  /** How often a consumer outside the group membership refreshes its offsets, in ms. */
+  get offsetRefreshIntervalMs(): number {
+    return refreshIntervalMs(this.#options.settings);
+  }
+
+  /** Generates a unique member id that is hard to guess. As in Kafka, the prefix is for readability. */
+  newMemberId(prefix: string): MemberId {
+    return `${prefix}-${randomUuid(this.#options.prng)}` as MemberId;
+  }
+
+  get status(): CoordinatorStatus {
+    return this.#coordinator.status;
+  }
+
+  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  async close(): Promise<void> {
+    this.#stopListening?.();
+    this.#coordinator.close();
+    await this.#expiry?.close();
+  }
+
+  #imageChanged(image: MetadataImage, previous: MetadataImage): void {
+    // Checks only changed topics. Topics change with every ISR change.
+    const names = new Set<string>();
+    for (const { before, after } of image.parts.topics.changedSince(previous.parts.topics)) {
+      if (before?.partitions.length !== after?.partitions.length) names.add((after ?? before)!.name);
+      if (before === undefined || after !== undefined) continue;
+      for (const served of this.#coordinator.partitions) served.topicDeleted(before);
+    }
+    for (const served of this.#coordinator.partitions) {
+      if (names.size > 0) served.topicsChanged(image, names);
+      if (image.access.acls !== previous.access.acls) served.aclsChanged();
+    }
+  }
+}
+
+/** RFC 9562, version 4. */
+function randomUuid(prng: Prng): string {
+  const bytes = prng.bytes(16);
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40;
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80;
+  const hex = [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
+}

@@ -1,0 +1,307 @@
+// The groups of one `__consumer_offsets` partition: what `GroupShard` cannot decide alone, because it depends on the existing topics or on
+// the size of a batch.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, type Failure, type ProducerId, type ShardTime, type TopicId } from '@tidemark/core';
+import {
+  GroupShard,
+  type GroupDescription,
+  type GroupId,
+  type GroupOutput,
+  type DeletedTopic,
+  type DeleteGroupRequest,
+  type GroupRequest,
+  type GroupSettings,
+  type GroupSummary,
+  type GroupTypes,
+  type MemberId,
+  type OffsetPlace,
+} from '@tidemark/group';
+import type { TransactionMarker } from '@tidemark/replica';
+import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
+import { answered, type Asking } from '../coordinator/parked-requests.ts';
+import { checkCommitSize, payloadBytes } from './commit-size.ts';
+import { DeletedTopics } from './deleted-topics.ts';
+import { topicsOfImage } from './image-topics.ts';
+import { MarkerEpochs } from './marker-epochs.ts';
+import { OFFSET_RECORD_BYTES, type GroupResponse } from './offset-pieces.ts';
+import { askForExisting, askInPieces } from './offset-requests.ts';
+import { servedOffsets, type ServedOffsets } from './offset-topics.ts';
+import { ShareGroups, type SharePorts, type ShareReset } from './share-groups.ts';
+
+const MAX_TOPIC_NAME_BYTES = 249;
+
+export class GroupPartition extends CoordinatedPartition<GroupTypes> {
+  readonly #shard: GroupShard;
+  readonly #settings: GroupSettings;
+  /** Metadata image that is at least as new as the leadership. */
+  readonly #image: () => MetadataImage;
+  readonly #deletedTopics: DeletedTopics;
+  /** Groups that are being deleted, or whose share states are being changed. */
+  readonly #deletions = new Set<GroupId>();
+  readonly #markerEpochs = new MarkerEpochs();
+  readonly #shares: ShareGroups;
+
+  constructor(
+    options: CoordinatedPartitionOptions,
+    settings: GroupSettings,
+    image: () => MetadataImage,
+    sharePorts: SharePorts,
+  ) {
+    const shard = new GroupShard(settings);
+    shard.useTopics(topicsOfImage(image()));
+    super(options, shard);
+    this.#shard = shard;
+    this.#settings = settings;
+    this.#image = image;
+    this.#deletedTopics = new DeletedTopics({
+      pauses: this.pauses,
+      retryMs: options.limits.retryMs,
+      isActive: () => this.state === 'active',
+      forget: (topic) => this.#remove((time, max) => shard.topicDeleted(topic, time, max)),
+      endOffset: () => this.endOffset,
+      highWatermark: () => options.partition.highWatermark,
+      onFatal: options.onFatal,
+    });
+    this.#shares = new ShareGroups({
+      ...{ shard, image, ports: sharePorts, pauses: this.pauses, onFatal: options.onFatal },
+      isActive: () => this.state === 'active',
+      submit: (request) => this.submit(request).answer,
+    });
+  }
+
+  override ask(request: Unnumbered<GroupRequest>): Asking<GroupResponse> {
+    const bytes = payloadBytes(request);
+    const refused =
+      this.#refusal(request.groupId) ?? this.#overload(request, bytes) ?? this.#checkTransaction(request);
+    if (refused !== undefined) return answered(refused);
+    const { maxBatchBytes } = this.options.partition.settings;
+    const limits = { maxBatchBytes, offsetMetadataMaxBytes: this.#settings.offsetMetadataMaxBytes };
+    const submit = (piece: Unnumbered<GroupRequest>): Asking<GroupResponse> => this.submit(piece);
+    switch (request.type) {
+      case 'commitOffsets':
+        return askForExisting(request.offsets, this.#image(), (offsets) =>
+          askInPieces({ ...request, offsets }, limits, submit),
+        );
+      case 'deleteOffsets':
+        return askForExisting(request.partitions, this.#image(), (partitions) =>
+          askInPieces({ ...request, partitions }, limits, submit),
+        );
+      case 'refreshOffsets':
+        return askInPieces(request, limits, submit);
+      case 'deleteGroup':
+        if (this.#shard.sharedPartitions(request.groupId) !== undefined) {
+          return { answer: this.#deleteShareGroup(request), cancel: () => undefined };
+        }
+        if (!this.#isLarge(request.groupId)) return this.submit(request);
+        // The deletion continues if the client disconnects.
+        return { answer: this.#deleteInPieces(request), cancel: () => undefined };
+      case 'join':
+      case 'sync':
+      case 'heartbeat':
+      case 'leave':
+      case 'endTransaction':
+      case 'endWait':
+      case 'changeShares':
+        return this.submit(request, bytes);
+      case 'consumerHeartbeat':
+        return this.submit(this.#canHold ? request : { ...request, maxWaitMs: 0 }, bytes);
+    }
+  }
+
+  fetchOffsets(groupId: GroupId, places: readonly OffsetPlace[] | undefined): ServedOffsets {
+    const refused = this.#refusal(groupId);
+    if (refused !== undefined) return refused;
+    return servedOffsets(this.#image(), places, (at) => this.#shard.fetchOffsets(groupId, at));
+  }
+
+  usesTransactions(groupId: GroupId): boolean {
+    return this.#shard.usesTransactions(groupId);
+  }
+
+  checkEpoch(groupId: GroupId, memberId: MemberId, memberEpoch: number): Failure | undefined {
+    return this.#refusal(groupId) ?? this.#shard.checkEpoch(groupId, memberId, memberEpoch);
+  }
+
+  hasEpoch(groupId: GroupId, memberId: MemberId): boolean {
+    return this.#shard.hasEpoch(groupId, memberId);
+  }
+
+  /** Returns undefined if the member is in this share group. */
+  checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
+    return this.#refusal(groupId) ?? this.#shard.checkShareMember(groupId, memberId);
+  }
+
+  describe(groupId: GroupId): { readonly ok: true; readonly group: GroupDescription } | Failure {
+    return this.refusal() ?? this.#shard.describe(groupId);
+  }
+
+  list(): { readonly ok: true; readonly groups: readonly GroupSummary[] } | Failure {
+    return this.refusal() ?? this.#shard.list();
+  }
+
+  /** See `MarkerEpochs.latest`. */
+  latestMarker(producerId: ProducerId): TransactionMarker | undefined {
+    return this.#markerEpochs.latest(producerId);
+  }
+
+  /** Makes the offsets of a transaction visible or drops them. Resolves with undefined when that is committed. */
+  async endTransaction(marker: TransactionMarker): Promise<Failure | undefined> {
+    const { producerId, producerEpoch, transactionVersion, committed } = marker;
+    const refused = this.refusal() ?? this.#markerEpochs.check(marker);
+    if (refused !== undefined) return refused;
+    for (let isDone = false; !isDone;) {
+      const asking = this.ask({
+        type: 'endTransaction',
+        groupId: '' as GroupId,
+        ...{ producerId, producerEpoch, commit: committed, raisesEpoch: transactionVersion === 2 },
+        maxBytes: this.options.partition.settings.maxBatchBytes / 2,
+      });
+      const answer = await asking.answer;
+      if (!answer.ok) return answer;
+      isDone = 'isDone' in answer && answer.isDone;
+    }
+    return undefined;
+  }
+
+  /** Removes offsets that are past their retention time. */
+  async expireOffsets(): Promise<void> {
+    await this.#remove((time, max) => this.#shard.expireOffsets(time, max));
+  }
+
+  /** Assigns new partitions to the consumers of these topics, and takes deleted ones from them. */
+  topicsChanged(image: MetadataImage, names: ReadonlySet<string>): void {
+    this.#shard.useTopics(topicsOfImage(image), names);
+    this.#updateTopics();
+  }
+
+  /** Gives members the topics that they may describe now, and takes the others from them. */
+  aclsChanged(): void {
+    this.#shard.permissionsChanged();
+    this.#updateTopics();
+  }
+
+  /** After a failed write, the shard repeats it with its deadlines. */
+  #updateTopics(): void {
+    if (this.state !== 'active') return;
+    this.#remove((time, max) => this.#shard.updateTopics(time, max)).catch(this.options.onFatal);
+  }
+
+  /** Removes the offsets of a deleted topic, with retries. */
+  topicDeleted(topic: DeletedTopic): void {
+    this.#deletedTopics.add(topic);
+  }
+
+  protected override onActive(): void {
+    // This image is at least as new as the leadership and therefore as any earlier offset commit. A topic missing from it was deleted
+    // since.
+    const image = this.#image();
+    for (const topic of this.#shard.takeLoadedTopics()) {
+      const present = image.topicByName(topic.name)?.id;
+      if (present === undefined || (topic.id !== undefined && topic.id !== present)) {
+        this.#deletedTopics.add(topic);
+      }
+    }
+    this.#deletedTopics.start();
+    this.#shard.useTopics(topicsOfImage(image));
+    this.#updateTopics();
+    this.#shares.start();
+  }
+
+  protected override onCommitted(): void {
+    // The shard learns of the commit in this turn of the event loop.
+    if (this.#shard.mayWaitForShares) void Promise.resolve().then(() => this.#shares.start());
+  }
+
+  protected override onReverted(endOffset: number): void {
+    this.#deletedTopics.cutOff(endOffset);
+  }
+
+  /** Heartbeats that wait for news leave room for other requests. */
+  get #canHold(): boolean {
+    return this.waitingRequests < this.options.limits.maxWaitingRequests / 2;
+  }
+
+  #overload(request: Unnumbered<GroupRequest>, bytes: number): Failure | undefined {
+    // Heartbeats write little or nothing. Rejecting them would make all groups rebalance.
+    if (request.type === 'heartbeat' || request.type === 'endWait') return undefined;
+    if (request.type === 'consumerHeartbeat' && request.memberEpoch !== 0) return undefined;
+    const refused = this.overload(bytes);
+    if (refused !== undefined || request.type !== 'commitOffsets') return refused;
+    return checkCommitSize(request, this.uncommittedBytes, this.options);
+  }
+
+  /** The transaction may have ended since its coordinator added the offsets to it. */
+  #checkTransaction(request: Unnumbered<GroupRequest>): Failure | undefined {
+    if (request.type !== 'commitOffsets' || request.producer === undefined) return undefined;
+    const { producerId, producerEpoch } = request.producer;
+    return this.#markerEpochs.checkOffsets(producerId, producerEpoch);
+  }
+
+  #isLarge(groupId: GroupId): boolean {
+    const count = this.#shard.offsetCount(groupId);
+    const tombstoneBytes = 3 * groupId.length + MAX_TOPIC_NAME_BYTES + OFFSET_RECORD_BYTES;
+    const { maxBatchBytes } = this.options.partition.settings;
+    return count > this.#settings.maxRecordsPerWrite || (count + 1) * tombstoneBytes > maxBatchBytes;
+  }
+
+  /**
+   * The tombstones of a large group do not fit into one batch, so its offsets are removed in several writes, and the group itself in the last
+   * one. Other requests are rejected meanwhile. If the coordinator stops halfway, the group can be deleted again.
+   */
+  async #deleteInPieces(request: Unnumbered<DeleteGroupRequest>): Promise<GroupResponse> {
+    const { groupId } = request;
+    this.#deletions.add(groupId);
+    const isEmptied = await this.#remove((time, max) => this.#shard.emptyGroup(groupId, time, max));
+    // The rest is deleted in the same turn, so that no other request of the group runs in between.
+    this.#deletions.delete(groupId);
+    if (isEmptied) return this.submit(request).answer;
+    const message = `some offsets of group ${groupId.slice(0, 64)} could not be deleted: delete the group again`;
+    return failure('COORDINATOR_NOT_AVAILABLE', message);
+  }
+
+  shareOffsets(groupId: GroupId): ReturnType<ShareGroups['offsets']> {
+    const refused = this.#refusal(groupId);
+    return refused === undefined ? this.#shares.offsets(groupId) : Promise.resolve(refused);
+  }
+
+  resetShares(groupId: GroupId, partitions: readonly ShareReset[]): ReturnType<ShareGroups['reset']> {
+    return this.#alone(groupId, () => this.#shares.reset(groupId, partitions));
+  }
+
+  /** Removes topics from a share group. */
+  deleteShares(groupId: GroupId, topicIds: ReadonlySet<TopicId>): Promise<GroupResponse> {
+    return this.#alone(groupId, () => this.#shares.deleteStates(groupId, topicIds));
+  }
+
+  /** Other requests of the group are rejected until the action is finished. */
+  async #alone<T>(groupId: GroupId, action: () => Promise<T>): Promise<T | Failure> {
+    const refused = this.#refusal(groupId);
+    if (refused !== undefined) return refused;
+    this.#deletions.add(groupId);
+    try {
+      return await action();
+    } finally {
+      this.#deletions.delete(groupId);
+    }
+  }
+
+  #deleteShareGroup(request: Unnumbered<DeleteGroupRequest>): Promise<GroupResponse> {
+    return this.#alone(request.groupId, async () => {
+      const emptied = await this.#shares.deleteStates(request.groupId);
+      return emptied.ok ? this.submit(request).answer : emptied;
+    });
+  }
+
+  #remove(next: (time: ShardTime, maxRecords: number) => GroupOutput): Promise<boolean> {
+    return this.writeAll(next, this.#settings.maxRecordsPerWrite);
+  }
+
+  #refusal(groupId: GroupId): Failure | undefined {
+    const refused = this.refusal();
+    if (refused !== undefined || !this.#deletions.has(groupId)) return refused;
+    const message = `group ${groupId.slice(0, 64)} is being changed or deleted: try again`;
+    return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
+  }
+}

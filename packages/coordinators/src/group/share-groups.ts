@@ -1,0 +1,179 @@
+// What the share groups of one `__consumer_offsets` partition need from other brokers: share states are created before members get partitions,
+// and deleted with the group.
+
+import type { Pauses } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, isFailure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
+import type { DeleteGroupRequest, GroupId, GroupShard, SharedTopic } from '@tidemark/group';
+import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { GroupResponse } from './offset-pieces.ts';
+import { ShareInitializer, type UninitializedPartition } from './share-initializer.ts';
+import type { FoundStart } from './share-starts.ts';
+import type { ShareOffsets, SharePlace } from './share-states.ts';
+
+/** How soon to try again to create a share state, in ms. Leaders of new topics need a moment. */
+const RETRY_MS = 100;
+
+/** How far a share group is in a partition. */
+export interface SharedOffset {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly found: (ShareOffsets & { readonly lag: number }) | Failure;
+}
+
+export interface ShareReset extends Omit<SharedOffset, 'found'> {
+  readonly startOffset: number;
+}
+
+export interface SharePorts {
+  /** Creates the share state of a partition where the group starts. Resolves with undefined when it is stored. */
+  initialize(partition: UninitializedPartition): Promise<Failure | undefined>;
+  /** Resolves with undefined when there is no state. */
+  delete(partition: SharePlace): Promise<Failure | undefined>;
+  /** Replaces the share state of a partition. */
+  reset(
+    partition: SharePlace & { readonly stateEpoch: number; readonly startOffset: number },
+  ): Promise<Failure | undefined>;
+  describe(partition: SharePlace): Promise<ShareOffsets | Failure>;
+  /** The end of the partition for the group. */
+  end(partition: SharePlace): Promise<FoundStart | Failure>;
+}
+
+export interface ShareGroupsOptions {
+  readonly shard: GroupShard;
+  readonly ports: SharePorts;
+  readonly pauses: Pauses;
+  readonly image: () => MetadataImage;
+  readonly isActive: () => boolean;
+  readonly submit: (
+    request: Unnumbered<DeleteGroupRequest> | Unnumbered<ChangeShares>,
+  ) => Promise<GroupResponse>;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+type ChangeShares = Extract<Parameters<GroupShard['handle']>[0], { readonly type: 'changeShares' }>;
+
+export class ShareGroups {
+  readonly #options: ShareGroupsOptions;
+  readonly #initializer: ShareInitializer;
+
+  constructor(options: ShareGroupsOptions) {
+    const { shard, ports, submit } = options;
+    this.#options = options;
+    this.#initializer = new ShareInitializer({
+      ...options,
+      retryMs: RETRY_MS,
+      uninitialized: (groupId) => shard.uninitializedShares(groupId),
+      initialize: (partition) => ports.initialize(partition),
+      report: (groupId, partitions) =>
+        submit({ type: 'changeShares', groupId, change: 'initialized', partitions }),
+    });
+  }
+
+  /** Call this when share groups may have new partitions. */
+  start(): void {
+    this.#initializer.start();
+  }
+
+  /**
+   * Deletes the share states of these topics, or of all topics of the group. The caller rejects other requests of the group
+   * meanwhile. If the coordinator stops halfway, the states can be deleted again.
+   */
+  async deleteStates(groupId: GroupId, topicIds?: ReadonlySet<TopicId>): Promise<GroupResponse> {
+    const { submit, ports, pauses, isActive } = this.#options;
+    const partitions = this.#partitionsOf(groupId).filter(({ topicId }) => topicIds?.has(topicId) ?? true);
+    const change = { type: 'changeShares', groupId, partitions } as const;
+    const marked = await submit({ ...change, change: 'deleting' });
+    if (!marked.ok) return marked;
+    // States that are just being created would stay.
+    while (this.#initializer.isRunning(groupId) && isActive()) await pauses.wait(RETRY_MS);
+    const results = await Promise.all(
+      partitions.flatMap(({ topicId, partitions: indexes }) =>
+        indexes.map((index) => ports.delete({ groupId, topicId, partition: index as PartitionIndex })),
+      ),
+    );
+    const failed = results.find((result) => result !== undefined);
+    if (failed === undefined) return submit({ ...change, change: 'deleted' });
+    const message = `the share states of group ${groupId.slice(0, 64)} could not be deleted (${failed.message}): try again`;
+    return failure('COORDINATOR_NOT_AVAILABLE', message);
+  }
+
+  /** How far the group is. Partitions without a share state have the offset -1. */
+  async offsets(
+    groupId: GroupId,
+  ): Promise<{ readonly ok: true; readonly offsets: readonly SharedOffset[] } | Failure> {
+    const { shard, ports } = this.#options;
+    const shared = shard.sharedPartitions(groupId);
+    if (shared === undefined) {
+      const described = shard.describe(groupId);
+      return described.ok
+        ? failure('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a share group.`)
+        : described;
+    }
+    const lists = shared.initialized.map(({ topic, topicId, partitions }) =>
+      partitions.map(async (index): Promise<SharedOffset> => {
+        const place = { groupId, topicId, partition: index as PartitionIndex };
+        const [found, end] = await Promise.all([ports.describe(place), ports.end(place)]);
+        const at = { topic, topicId, partition: place.partition };
+        return { ...at, found: isFailure(found) ? found : { ...found, lag: lagOf(found, end) } };
+      }),
+    );
+    const missing = shared.initializing.flatMap(({ topic, topicId, partitions }) =>
+      partitions.map((index) => ({ topic, topicId, partition: index as PartitionIndex, found: UNKNOWN })),
+    );
+    return { ok: true, offsets: [...(await Promise.all(lists.flat())), ...missing] };
+  }
+
+  /** Lets the group continue at other offsets. Results are in order. The caller rejects other requests of the group meanwhile. */
+  async reset(
+    groupId: GroupId,
+    partitions: readonly ShareReset[],
+  ): Promise<{ readonly ok: true; readonly failures: readonly (Failure | undefined)[] } | Failure> {
+    const { shard, ports, submit } = this.#options;
+    if (partitions.length === 0) return { ok: true, failures: [] };
+    const change = { type: 'changeShares', groupId, change: 'reset' } as const;
+    // Shows that this broker is still the coordinator and that the group has no members, before a state changes on another broker.
+    const begun = await submit({ ...change, partitions: [] });
+    if (!begun.ok) return begun;
+    // The epoch that the group has at the end, so that these states replace earlier ones.
+    const stateEpoch = shard.shareEpoch(groupId) + 1;
+    const failures = await Promise.all(
+      partitions.map(({ topicId, partition, startOffset }) =>
+        ports.reset({ groupId, topicId, partition, stateEpoch, startOffset }),
+      ),
+    );
+    const done = partitions.filter((_, at) => failures[at] === undefined);
+    const topics = done.map(({ topicId, topic, partition }) => ({ topicId, topic, partitions: [partition] }));
+    if (topics.length === 0) return { ok: true, failures };
+    const stored = await submit({ ...change, partitions: topics });
+    return stored.ok ? { ok: true, failures } : stored;
+  }
+
+  #partitionsOf(groupId: GroupId): readonly SharedTopic[] {
+    const { shard, image } = this.#options;
+    const shared = shard.sharedPartitions(groupId);
+    if (shared === undefined) return [];
+    const deleting = shared.deleting.map((topic): SharedTopic => {
+      const count = image().topicById(topic.topicId)?.partitions.length ?? 0;
+      return { ...topic, partitions: Array.from({ length: count }, (_, partition) => partition) };
+    });
+    return [...shared.initializing, ...shared.initialized, ...deleting].map(
+      ({ topicId, topic, partitions }) => ({ topicId, topic, partitions }),
+    );
+  }
+}
+
+const UNKNOWN = {
+  ok: true,
+  stateEpoch: -1,
+  leaderEpoch: -1,
+  startOffset: -1,
+  completeCount: -1,
+  lag: -1,
+} as const;
+
+function lagOf({ startOffset, completeCount }: ShareOffsets, end: FoundStart | Failure): number {
+  if (isFailure(end) || startOffset < 0 || completeCount < 0) return -1;
+  return Math.max(0, end.offset - startOffset - completeCount);
+}

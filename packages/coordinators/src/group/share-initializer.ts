@@ -1,0 +1,82 @@
+// Creates the share states that share groups wait for, and then tells the groups. Contract: groups do not wait for each other, and partitions
+// that fail are tried again until they are deleted or this broker stops coordinating the group.
+
+import { RetryPause, type Pauses } from '@tidemark/async';
+import type { Failure, PartitionIndex } from '@tidemark/core';
+import type { GroupId, SharedTopic, UninitializedShare, UninitializedShares } from '@tidemark/group';
+import type { SharePlace } from './share-states.ts';
+
+export type UninitializedPartition = Omit<UninitializedShare, 'partition'> &
+  SharePlace & { readonly stateEpoch: number };
+
+export interface ShareInitializerOptions {
+  readonly pauses: Pauses;
+  /** Delay before the second attempt, in ms. It doubles with each further one, up to `MAX_RETRY_MS`. */
+  readonly retryMs: number;
+  /** Whether the partition is served and writable. */
+  readonly isActive: () => boolean;
+  /** Of one group or of all. */
+  readonly uninitialized: (groupId?: GroupId) => readonly UninitializedShares[];
+  /** Creates the share state. Resolves with undefined when it is stored. */
+  readonly initialize: (partition: UninitializedPartition) => Promise<Failure | undefined>;
+  /** Resolves with `ok` when the group knows that these states exist. */
+  readonly report: (
+    groupId: GroupId,
+    partitions: readonly SharedTopic[],
+  ) => Promise<{ readonly ok: boolean }>;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+const MAX_RETRY_MS = 5_000;
+
+export class ShareInitializer {
+  readonly #options: ShareInitializerOptions;
+  readonly #running = new Set<GroupId>();
+
+  constructor(options: ShareInitializerOptions) {
+    this.#options = options;
+  }
+
+  /** Whether states of the group are being created. */
+  isRunning(groupId: GroupId): boolean {
+    return this.#running.has(groupId);
+  }
+
+  /** Call this when groups may have new partitions, after their records are committed. */
+  start(): void {
+    const { isActive, uninitialized, onFatal } = this.#options;
+    if (!isActive()) return;
+    for (const { groupId } of uninitialized()) {
+      if (this.#running.has(groupId)) continue;
+      this.#running.add(groupId);
+      this.#initialize(groupId).catch(onFatal);
+    }
+  }
+
+  async #initialize(groupId: GroupId): Promise<void> {
+    const { pauses, retryMs, isActive, uninitialized, initialize, report } = this.#options;
+    try {
+      const pause = new RetryPause(pauses, { firstMs: retryMs, maxMs: MAX_RETRY_MS });
+      while (isActive()) {
+        const [shares] = uninitialized(groupId);
+        if (shares === undefined) return;
+        const { partitions, stateEpoch } = shares;
+        const failures = await Promise.all(
+          partitions.map((each) =>
+            initialize({ ...each, groupId, stateEpoch, partition: each.partition as PartitionIndex }),
+          ),
+        );
+        const ready = partitions.filter((_, at) => failures[at] === undefined);
+        const topics = ready.map(({ topicId, topic, partition }) => {
+          return { topicId, topic, partitions: [partition] };
+        });
+        const isReported = ready.length > 0 && (await report(groupId, topics)).ok;
+        if (!isReported || ready.length < partitions.length) await pause.wait();
+      }
+    } finally {
+      // Reset in the same turn in which the loop ended, so that a later commit starts it again.
+      this.#running.delete(groupId);
+    }
+  }
+}

@@ -1,0 +1,408 @@
+// Job IDs of the queues whose partitions this broker leads. A queue is a topic and the share group with the same name.
+//
+// A job stays in the partition that its producer has chosen, so an ID can be in any of them. A leader therefore claims the IDs of a request in
+// memory, queries all partitions of the topic, and appends if nothing has changed since. Of two claims for an ID, that of the lower partition wins.
+// A claim is never stored: it ends with the append, or with the leadership.
+//
+// Contract: partitions whose IDs are not used cost nothing.
+
+import { Pauses, RetryPause } from '@tidemark/async';
+import { ANONYMOUS } from '@tidemark/config';
+import { levelTooLow } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  isInternalTopic,
+  partitionName,
+  type BrokerId,
+  type Failure,
+  type Offset,
+  type PartitionIndex,
+  type ProducerId,
+  type TopicId,
+} from '@tidemark/core';
+import type { StateBatch } from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
+import {
+  CLAIM_LOST,
+  type Claim,
+  type ClaimRequest,
+  type JobIdClaims,
+  brokerCalls,
+  leaderOf,
+  type BrokerCalls,
+  type CallContext,
+  type LeadershipListener,
+  type Partition,
+  type ReplicaManager,
+  type JobTransaction,
+} from '@tidemark/replica';
+import { checkOwner, type Requester } from '@tidemark/schedule';
+import { sizeOfJob } from './job-id-memory.ts';
+import { JobIdState, type JobIdStates } from './job-id-state.ts';
+import { holdersCodec, queryCodec, topicVersion, type IdHolder, type JobQuery } from './job-queries.ts';
+import { PartitionJobs, type JobCancellation, type PartitionJobsOptions } from './partition-jobs.ts';
+
+export interface JobIdsOptions extends CallContext, PartitionJobsOptions {
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly states: JobIdStates;
+}
+
+interface Leadership {
+  readonly pauses: Pauses;
+  readonly state: JobIdState;
+  /** The IDs of each claim. An ID is removed when another claim wins it. */
+  readonly claims: Set<Set<string>>;
+  jobs: PartitionJobs | undefined;
+}
+
+const QUERY_TIMEOUT_MS = 2_000;
+const TIMEOUT_MS = 5_000;
+const RETRY = { firstMs: 2, maxMs: 100 };
+/** Two transactions can wait for each other's IDs. The one with the higher producer ID gives up after this time. */
+const YIELD_MS = 200;
+
+export class JobIds implements JobIdClaims, LeadershipListener {
+  readonly #options: JobIdsOptions;
+  readonly #calls: BrokerCalls<JobQuery, readonly IdHolder[]>;
+  readonly #led = new Map<Partition, Leadership>();
+  #isClosed = false;
+
+  constructor(options: JobIdsOptions) {
+    this.#options = options;
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.jobIds,
+      timeoutMs: QUERY_TIMEOUT_MS,
+      request: queryCodec,
+      response: () => holdersCodec,
+      handle: (query) => this.#within(QUERY_TIMEOUT_MS, this.#handle(query)),
+    });
+  }
+
+  began(): void {
+    // IDs are loaded when they are first needed.
+  }
+
+  ended(partition: Partition): void {
+    const led = this.#led.get(partition);
+    this.#led.delete(partition);
+    led?.pauses.close();
+    led?.jobs?.close();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.#led.keys()) this.ended(partition);
+  }
+
+  /** Why these IDs cannot be used in the topic of the partition. */
+  checkIds({ topic, settings }: Partition, ids: Iterable<string>): Failure | undefined {
+    const image = this.#options.image();
+    if (!image.allows('jobIds')) {
+      return failure('POLICY_VIOLATION', levelTooLow('A job ID', 'jobIds', image.metadataVersion));
+    }
+    if (settings.requiresKeys || isInternalTopic(topic)) {
+      const message = `${topic} is compacted, which would remove jobs and their IDs: use a topic with cleanup.policy=delete, or remove the header ${JOB_ID_HEADER}`;
+      return failure('INVALID_RECORD', message);
+    }
+    for (const id of ids) {
+      const fault = jobIdFault(id);
+      if (fault !== undefined) return failure('INVALID_RECORD', `a job ID (${JOB_ID_HEADER}) ${fault}`);
+    }
+    return undefined;
+  }
+
+  /** The records that the share group of the queue must never deliver. The caller must lead the partition. */
+  async cancelled(partition: Partition): Promise<readonly StateBatch[] | Failure> {
+    if (!this.#options.image().allows('jobIds')) return [];
+    const led = this.#leadership(partition);
+    return isFailure(led) ? led : led.state.cancelled();
+  }
+
+  /**
+   * Calls `append` with a claim, and again if it returns `CLAIM_LOST`. Waits while other jobs with these IDs are undecided. Errors: those of the
+   * leadership, REQUEST_TIMED_OUT, and TRANSACTION_ABORTABLE if a transaction has to give way to another one.
+   */
+  async claim<T>(
+    partition: Partition,
+    request: ClaimRequest,
+    append: (claim: Claim) => Promise<T | Failure>,
+  ): Promise<T | Failure> {
+    const { clock } = this.#options;
+    const startedMs = clock.monotonicMs();
+    const led = this.#leadership(partition);
+    if (isFailure(led)) return led;
+    const backoff = new RetryPause(led.pauses, RETRY);
+    for (;;) {
+      const claimed = new Set(request.ids.values());
+      let error: Failure;
+      led.claims.add(claimed);
+      try {
+        const claim = await this.#tryClaim(partition, led, claimed, request, startedMs);
+        const result = isFailure(claim) ? CLAIM_LOST : await append(claim);
+        if (result !== CLAIM_LOST) return result;
+        error = isFailure(claim) ? claim : CLAIM_LOST;
+      } finally {
+        led.claims.delete(claimed);
+      }
+      if (error.error === 'TRANSACTION_ABORTABLE') return error;
+      if (clock.monotonicMs() >= request.deadlineMs) {
+        const name = partitionName(partition.topic, partition.index);
+        return failure('REQUEST_TIMED_OUT', `the job IDs for ${name} could not be checked: ${error.message}`);
+      }
+      await backoff.wait();
+      if (led.pauses.isClosed) return movedError(partition);
+    }
+  }
+
+  /** The job that holds an ID, in any partition of the topic. Errors other than those of `checkIds` are retriable. */
+  async find(partition: Partition, id: string): Promise<IdHolder | undefined | Failure> {
+    const led = this.#leadership(partition);
+    if (isFailure(led)) return led;
+    const attempt = async (): Promise<IdHolder | undefined | Failure> => {
+      const version = this.#versionOf(partition);
+      const holders = await this.#query(partition, [id], -1, undefined);
+      if (isFailure(holders)) return holders;
+      if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
+      // A new leader may have begun the window of a finished job again.
+      const [holder] = holders.toSorted(
+        (one, other) => Number(one.isFinished) - Number(other.isFinished) || other.addedMs - one.addedMs,
+      );
+      if (holder !== undefined) return holder;
+      // The job may be at a leader that this broker has not heard of.
+      const barrier = await this.#options.readBarrier();
+      if (isFailure(barrier)) return barrier;
+      return this.#versionOf(partition) === version ? undefined : movedError(partition);
+    };
+    const found =
+      this.checkIds(partition, [id]) ?? led.pauses.retry({ ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
+    return found instanceof Promise ? found.then(retriable) : found;
+  }
+
+  /** Those of the IDs that belong to unfinished jobs of a queue. Any broker can call it. Errors are retriable. */
+  async unfinished(topicId: TopicId, ids: readonly string[]): Promise<readonly string[] | Failure> {
+    const holders = await this.#query({ topicId }, ids, -1, undefined);
+    if (isFailure(holders)) return retriable<never>(holders);
+    if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
+    return holders.filter(({ isFinished }) => !isFinished).map(({ id }) => id);
+  }
+
+  /**
+   * Cancels the job that `find` has returned. Undefined if it does not hold the ID at this offset any more. Errors: those of `find`,
+   * TOPIC_AUTHORIZATION_FAILED and POLICY_VIOLATION.
+   */
+  async cancel(
+    partition: Partition,
+    { id, offset }: { readonly id: string; readonly offset: Offset },
+    requester: Requester,
+  ): Promise<JobCancellation | undefined | Failure> {
+    const invalid = this.checkIds(partition, [id]);
+    if (invalid !== undefined) return invalid;
+    const jobs = await this.#within(TIMEOUT_MS, this.#jobsOf(partition));
+    if (isFailure(jobs)) return retriable(jobs);
+    if (jobs.isClosed) return movedError(partition);
+    const job = jobs.index.get(id);
+    if (job?.offset !== offset) {
+      return this.#led.get(partition)!.state.isCancelled(offset) ? 'cancelled-earlier' : undefined;
+    }
+    if (job.transactionOf !== undefined || job.decidedAt >= partition.highWatermark) return UNDECIDED;
+    const denied = checkOwner(requester, job.owner.name, `job ${JSON.stringify(id)}`);
+    return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
+  }
+
+  async #tryClaim(
+    partition: Partition,
+    led: Leadership,
+    claimed: ReadonlySet<string>,
+    { ids, owner = ANONYMOUS, transaction }: ClaimRequest,
+    startedMs: number,
+  ): Promise<Claim | Failure> {
+    const { clock, memory } = this.#options;
+    const version = this.#versionOf(partition);
+    const holders = await this.#query(partition, [...claimed], partition.index, transaction);
+    if (isFailure(holders)) return holders;
+    const taken = new Set(holders.filter(({ isUndecided }) => !isUndecided).map(({ id }) => id));
+    const undecided = holders.filter(({ id }) => !taken.has(id));
+    if (undecided.length > 0) {
+      const isYounger = ({ transactionOf }: IdHolder): boolean =>
+        transactionOf >= 0 && transactionOf < (transaction?.producerId ?? -1);
+      return undecided.some(isYounger) && clock.monotonicMs() - startedMs >= YIELD_MS ? YIELDED : UNDECIDED;
+    }
+    const duplicates: number[] = [];
+    const added: string[] = [];
+    for (const [at, id] of ids) {
+      if (taken.has(id)) duplicates.push(at);
+      else added.push(id);
+      taken.add(id);
+    }
+    const { jobs } = led;
+    const check = (): Failure | undefined => {
+      if (jobs?.isLoaded !== true || jobs.isClosed || this.#versionOf(partition) !== version)
+        return CLAIM_LOST;
+      let addedBytes = 0;
+      for (const id of added) {
+        if (!claimed.has(id) || jobs.index.get(id)?.isCancelled === false) return CLAIM_LOST;
+        addedBytes += sizeOfJob(id);
+      }
+      return memory.check(partition.topic, owner, addedBytes);
+    };
+    return { duplicates, check };
+  }
+
+  /** Sends one query to each leader of the topic. */
+  async #query(
+    { topicId }: Pick<Partition, 'topicId'>,
+    ids: readonly string[],
+    claimant: number,
+    { producerId, producerEpoch }: JobTransaction = { producerId: -1, producerEpoch: -1 },
+  ): Promise<readonly IdHolder[] | Failure> {
+    const topic = this.#options.image().topicById(topicId);
+    const byLeader = new Map<BrokerId, number[]>();
+    for (let index = 0; index < (topic?.partitions.length ?? 1); index++) {
+      const leader = leaderOf(topic, index);
+      if (isFailure(leader)) return leader;
+      const partitions = byLeader.get(leader);
+      if (partitions === undefined) byLeader.set(leader, [index]);
+      else partitions.push(index);
+    }
+    const version = topicVersion(topic);
+    const calls = [...byLeader].map(([leader, partitions]) =>
+      this.#calls.call(leader, { topicId, version, partitions, claimant, producerId, producerEpoch, ids }),
+    );
+    return allHolders(await Promise.all(calls));
+  }
+
+  async #handle(query: JobQuery): Promise<readonly IdHolder[] | Failure> {
+    const { replicas, image } = this.#options;
+    const { topicId, version, partitions } = query;
+    // Otherwise, this broker could claim the same IDs later without querying the sender.
+    if (topicVersion(image().topicById(topicId)) < version) {
+      return failure(
+        'UNKNOWN_LEADER_EPOCH',
+        'another leader of the topic does not have the latest metadata yet',
+      );
+    }
+    const lookups = partitions.map(async (index) => {
+      const partition = replicas.findPartition({
+        topic: undefined,
+        topicId,
+        partition: index as PartitionIndex,
+      });
+      return isFailure(partition) ? partition : this.#holdersIn(partition, query);
+    });
+    return allHolders(await Promise.all(lookups));
+  }
+
+  async #holdersIn(partition: Partition, query: JobQuery): Promise<readonly IdHolder[] | Failure> {
+    const jobs = await this.#jobsOf(partition);
+    if (isFailure(jobs)) return jobs;
+    const failed = await jobs.refresh(query.ids);
+    if (failed !== undefined) return failed;
+    const needsProgress = query.claimant === -1 && query.ids.some((id) => jobs.index.get(id) !== undefined);
+    const progress = needsProgress ? await this.#options.sharePartitions.progress(partition) : undefined;
+    if (isFailure(progress)) return progress;
+    if (jobs.isClosed) return movedError(partition);
+    const { index, highWatermark, log } = partition;
+    const { claimant, producerId, producerEpoch } = query;
+    const rivals = claimant === -1 || claimant === index ? [] : [...this.#led.get(partition)!.claims];
+    const holders: IdHolder[] = [];
+    for (const id of query.ids) {
+      const job = jobs.index.get(id);
+      if (job !== undefined && !job.isCancelled) {
+        const { transactionOf = -1, offset, addedMs } = job;
+        // A job of the sender's own transaction shares its outcome.
+        const isOwn =
+          transactionOf >= 0 &&
+          transactionOf === producerId &&
+          log.producer(producerId as ProducerId)?.epoch === producerEpoch;
+        const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark);
+        const isDelayed = job.sourceOffset !== undefined;
+        const unknown = isDelayed ? undefined : progress?.checkKnown(offset);
+        if (unknown !== undefined) return unknown;
+        holders.push({
+          id,
+          partition: index,
+          isUndecided,
+          transactionOf,
+          offset,
+          isDelayed,
+          isFinished: !isDelayed && progress?.isFinished(offset) === true,
+          addedMs: Math.max(0, addedMs),
+        });
+      } else if (claimant < index) for (const rival of rivals) rival.delete(id);
+      else if (rivals.some((rival) => rival.has(id))) {
+        holders.push({
+          id,
+          partition: index,
+          isUndecided: true,
+          transactionOf: -1,
+          offset: -1,
+          isDelayed: false,
+          isFinished: false,
+          addedMs: 0,
+        });
+      }
+    }
+    return holders;
+  }
+
+  async #jobsOf(partition: Partition): Promise<PartitionJobs | Failure> {
+    const led = this.#leadership(partition);
+    if (isFailure(led)) return led;
+    if (led.jobs?.isClosed !== false) led.jobs = new PartitionJobs(partition, led.state, this.#options);
+    const { jobs } = led;
+    return (await jobs.loaded) ?? jobs;
+  }
+
+  #leadership(partition: Partition): Leadership | Failure {
+    const error = this.#isClosed ? movedError(partition) : partition.checkLeader(undefined);
+    if (error !== undefined) return error;
+    let led = this.#led.get(partition);
+    if (led === undefined) {
+      const pauses = new Pauses(this.#options.clock);
+      const state = new JobIdState(partition, this.#options.states, pauses);
+      led = { pauses, state, claims: new Set(), jobs: undefined };
+      this.#led.set(partition, led);
+    }
+    return led;
+  }
+
+  #versionOf({ topicId }: Partition): number {
+    return topicVersion(this.#options.image().topicById(topicId));
+  }
+
+  #within<T>(timeoutMs: number, work: Promise<T>): Promise<T | Failure> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#options.clock.setTimer(timeoutMs, () => resolve(TOO_LATE));
+      work.finally(() => timer.cancel()).then(resolve, reject);
+    });
+  }
+}
+
+const UNDECIDED = failure(
+  'OFFSET_NOT_AVAILABLE',
+  'a job with the same ID is not committed yet, or is in an open transaction',
+);
+const YIELDED = failure(
+  'TRANSACTION_ABORTABLE',
+  'another open transaction has a job with the same ID: abort this one, and repeat it',
+);
+const TOO_LATE = failure(
+  'REQUEST_TIMED_OUT',
+  'the job IDs are still being loaded, or a coordinator of __share_group_state or __schedules does not respond',
+);
+
+const movedError = ({ topic, index }: Partition): Failure =>
+  failure('NOT_LEADER_OR_FOLLOWER', `the leader of ${partitionName(topic, index)} may have changed`);
+
+/** Clients do not expect the errors of coordinators and of other partitions. */
+function retriable<T>(result: T | Failure): T | Failure {
+  if (!isFailure(result) || ['POLICY_VIOLATION', 'TOPIC_AUTHORIZATION_FAILED'].includes(result.error))
+    return result;
+  return failure('LEADER_NOT_AVAILABLE', result.message);
+}
+
+function allHolders(results: readonly (readonly IdHolder[] | Failure)[]): readonly IdHolder[] | Failure {
+  return results.find((result) => isFailure(result)) ?? (results as readonly (readonly IdHolder[])[]).flat();
+}

@@ -1,0 +1,83 @@
+// The latest job of each ID in one partition, in the order in which they were added. Synchronous.
+
+import type { StoredJob } from '@tidemark/replica';
+import { sizeOfJob, type Account, type JobIdMemory } from './job-id-memory.ts';
+
+export interface IndexedJob {
+  readonly offset: number;
+  /** When its window began, in ms since the Unix epoch. */
+  readonly addedMs: number;
+  readonly owner: Account;
+  /** Only for a delayed job: the offset of its control record, or -1 if `__schedules` is known to have accepted it. */
+  readonly sourceOffset: number | undefined;
+  /** The producer whose open transaction contains the job. */
+  transactionOf: number | undefined;
+  /** The job exists once the high watermark has passed this offset: its own, or that of its commit marker. */
+  decidedAt: number;
+  isCancelled: boolean;
+}
+
+export class JobIndex {
+  readonly #topic: string;
+  readonly #memory: JobIdMemory;
+  readonly #jobs = new Map<string, IndexedJob>();
+  /** The IDs in the open transaction of each producer. */
+  readonly #open = new Map<number, string[]>();
+
+  constructor(topic: string, memory: JobIdMemory) {
+    this.#topic = topic;
+    this.#memory = memory;
+  }
+
+  get(id: string): IndexedJob | undefined {
+    return this.#jobs.get(id);
+  }
+
+  /** Oldest first. The iterator also returns jobs that are added later. */
+  entries(): Iterator<[string, IndexedJob], undefined> {
+    return this.#jobs.entries();
+  }
+
+  /** Does nothing if a later job has the ID. */
+  add({ id, owner, offset, source, transactionOf }: StoredJob, addedMs: number, isCancelled = false): void {
+    const earlier = this.#jobs.get(id);
+    if (earlier !== undefined && earlier.offset > offset) return;
+    if (earlier !== undefined) this.delete(id, earlier);
+    this.#jobs.set(id, {
+      offset,
+      addedMs,
+      owner: this.#memory.add(this.#topic, owner, sizeOfJob(id)),
+      sourceOffset: source?.offset,
+      transactionOf,
+      decidedAt: offset,
+      isCancelled,
+    });
+    if (transactionOf === undefined) return;
+    const open = this.#open.get(transactionOf);
+    if (open === undefined) this.#open.set(transactionOf, [id]);
+    else open.push(id);
+  }
+
+  /** Does nothing if another job has the ID by now. */
+  delete(id: string, job: IndexedJob): void {
+    if (this.#jobs.get(id) !== job) return;
+    this.#jobs.delete(id);
+    this.#memory.add(this.#topic, job.owner.name, -sizeOfJob(id));
+  }
+
+  /** Applies the marker at `offset`. */
+  endTransaction(producerId: number, isCommitted: boolean, offset: number): void {
+    for (const id of this.#open.get(producerId) ?? []) {
+      const job = this.#jobs.get(id);
+      if (job?.transactionOf !== producerId) continue;
+      job.transactionOf = undefined;
+      job.decidedAt = offset;
+      if (!isCommitted) this.delete(id, job);
+    }
+    this.#open.delete(producerId);
+  }
+
+  clear(): void {
+    for (const [id, job] of this.#jobs) this.delete(id, job);
+  }
+}

@@ -1,0 +1,94 @@
+// The open dead letters in the partitions that this broker leads. A partition is read when a request or the metrics first need it, and that of a
+// queue when its leadership begins.
+
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, isFailure, type Failure, type ProducerId } from '@tidemark/core';
+import type { LeadershipListener, Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
+import { DeadLetterIndex, type DeadLetterIndexOptions } from './dead-letter-index.ts';
+import { ResendProducers } from './resend-producers.ts';
+
+export interface DeadLetterIndexesOptions extends Omit<DeadLetterIndexOptions, 'producers'> {
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly newProducerId: () => Promise<ProducerId | Failure>;
+}
+
+export class DeadLetterIndexes implements LeadershipListener {
+  readonly #options: DeadLetterIndexesOptions & DeadLetterIndexOptions;
+  /** By partition, and then by group. */
+  readonly #indexes = new Map<Partition, Map<string, DeadLetterIndex>>();
+  /** By dead-letter topic. Many leaderships begin with the same metadata. */
+  readonly #queues = new WeakMap<MetadataImage, Map<string, string[]>>();
+  #isClosed = false;
+
+  constructor(options: DeadLetterIndexesOptions) {
+    this.#options = { ...options, producers: new ResendProducers(options.newProducerId) };
+  }
+
+  began(partition: Partition): void {
+    const { log, topic } = partition;
+    if (this.#isClosed || log.nextOffset === log.logStartOffset) return;
+    for (const queue of this.#queuesOf(topic))
+      this.#indexOf(partition, queue).resume().catch(this.#options.onFatal);
+  }
+
+  ended(partition: Partition): void {
+    for (const index of this.#indexes.get(partition)?.values() ?? []) index.end();
+    this.#indexes.delete(partition);
+  }
+
+  /** INVALID_REQUEST if the partition is not in the dead-letter topic of the group. */
+  find(groupId: string, address: PartitionAddress): DeadLetterIndex | Failure {
+    if (this.#isClosed) return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
+    const partition = this.#options.replicas.findPartition(address);
+    if (isFailure(partition)) return partition;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
+    if (this.topicOf(groupId) !== partition.topic) {
+      const message = `${partition.topic} is not the dead-letter topic of group ${groupId.slice(0, 64)}: see its ${DEAD_LETTER_TOPIC_CONFIG}`;
+      return failure('INVALID_REQUEST', message);
+    }
+    return this.#indexOf(partition, groupId);
+  }
+
+  /** The dead-letter topic of a group, or an empty string. */
+  topicOf(groupId: string): string {
+    return this.#options.image().groupConfigs(groupId).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.#indexes.keys()) this.ended(partition);
+  }
+
+  /** The groups with this dead-letter topic that have the name of a topic. */
+  #queuesOf(topic: string): readonly string[] {
+    const image = this.#options.image();
+    if (!image.allows('jobStates')) return [];
+    let queues = this.#queues.get(image);
+    if (queues === undefined) {
+      this.#queues.set(image, (queues = new Map<string, string[]>()));
+      for (const groupId of image.configuredGroups()) {
+        if (image.topicByName(groupId) === undefined) continue;
+        const name = this.topicOf(groupId);
+        if (queues.get(name)?.push(groupId) === undefined) queues.set(name, [groupId]);
+      }
+    }
+    return queues.get(topic) ?? [];
+  }
+
+  #indexOf(partition: Partition, groupId: string): DeadLetterIndex {
+    const groups = this.#indexes.get(partition) ?? new Map<string, DeadLetterIndex>();
+    this.#indexes.set(partition, groups);
+    const known = groups.get(groupId);
+    if (known !== undefined) return known;
+    for (const [other, index] of groups) {
+      if (this.topicOf(other) === partition.topic) continue;
+      index.end();
+      groups.delete(other);
+    }
+    const index = new DeadLetterIndex(partition, groupId, this.#options);
+    groups.set(groupId, index);
+    return index;
+  }
+}

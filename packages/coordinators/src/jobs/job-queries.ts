@@ -1,0 +1,166 @@
+// Counts and lists the jobs of share groups in the partitions that this broker leads.
+//
+// Contract: all counts of a partition are from the same moment, so a job is in exactly one of them. A partition that the group has never read counts
+// as a queue would read it: from its beginning, and only committed records.
+
+import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { JobStates } from '@tidemark/queue';
+import type { Codecs } from '@tidemark/record';
+import type { Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
+import type { SharePartitions } from '../queue/index.ts';
+import type { CallAnswer, Schedules } from '../schedule/index.ts';
+import { BacklogCounter } from './backlog-counter.ts';
+import { checkCurrent } from './job-batches.ts';
+import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
+
+export interface JobQueriesOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'observe'>;
+  readonly schedules: Pick<Schedules, 'askWithin' | 'isUsed'>;
+}
+
+export interface PartitionJobs {
+  readonly ok: true;
+  readonly waiting: number;
+  readonly delayed: number;
+  readonly active: number;
+  readonly retrying: number;
+  /** Their dead letters are paused. Other jobs are active until their dead letter is stored. */
+  readonly dead: number;
+  /** `waiting` may be too high. */
+  readonly isUpperBound: boolean;
+  /** The timestamp of the first waiting job. */
+  readonly oldestWaitingMs: number | undefined;
+}
+
+interface View extends JobView {
+  readonly isInspected: boolean;
+  readonly hasPausedDeadLetters: boolean;
+  /** Exists as long as the counts of the backlog are needed. */
+  readonly owner: object;
+}
+
+const LIST_MS = 2_000;
+const SCHEDULES_TIMEOUT_MS = 5_000;
+
+export class JobQueries {
+  readonly #options: JobQueriesOptions;
+  readonly #counters = new WeakMap<object, BacklogCounter>();
+
+  constructor(options: JobQueriesOptions) {
+    this.#options = options;
+  }
+
+  /** At `deadlineMs` of the monotonic clock, it stops reading the log and returns an upper bound. */
+  async count(
+    groupId: string,
+    address: PartitionAddress,
+    deadlineMs: number,
+  ): Promise<PartitionJobs | Failure> {
+    const view = await this.#view(groupId, address, deadlineMs);
+    if (isFailure(view)) return view;
+    const { partition, jobs, isCommitted } = view;
+    const scheduled = await this.#scheduled(partition);
+    if (isFailure(scheduled)) return scheduled;
+    // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
+    const { waiting, active, retrying, dead } = jobs.count();
+    const { cancelledCount } = jobs;
+    const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
+    const from = Math.max(jobs.endOffset, partition.log.logStartOffset);
+    const range = { isCommitted, from, to: partition.highWatermark, deadlineMs };
+    const backlog = await this.#counterOf(view).count(range);
+    if (isFailure(backlog)) return backlog;
+    const oldest = { state: 'waiting', fromOffset: 0, endOffset: range.to, maxCount: 1 } as const;
+    const first =
+      waiting + backlog.count === cancelledCount ? undefined : await readJobPage(this.#options, view, oldest);
+    if (isFailure(first)) return first;
+    return {
+      ok: true,
+      waiting: waiting + backlog.count - cancelledCount,
+      delayed,
+      active: view.hasPausedDeadLetters ? active : active + dead,
+      retrying,
+      dead: view.hasPausedDeadLetters ? dead : 0,
+      isUpperBound:
+        backlog.isUpperBound || !view.isInspected || (view.filter !== undefined && backlog.count > 0),
+      oldestWaitingMs: first?.jobs.map(({ record }) => record.timestampMs).find((ms) => ms >= 0),
+    };
+  }
+
+  async list(
+    groupId: string,
+    address: PartitionAddress,
+    range: JobRange,
+  ): Promise<(JobPage & { readonly topicId: string }) | Failure> {
+    const view = await this.#view(groupId, address, this.#options.clock.monotonicMs() + LIST_MS);
+    if (isFailure(view)) return view;
+    const { topicId, log } = view.partition;
+    // Finished records would be listed as waiting.
+    if (!view.isInspected && (range.state ?? 'waiting') === 'waiting') {
+      return failure(
+        'OFFSET_NOT_AVAILABLE',
+        `the leader is still loading the jobs of ${log.name}: try again`,
+      );
+    }
+    // Dead letters that are just being written are listed in their topic soon.
+    const isEmpty = range.state === 'dead' && !view.hasPausedDeadLetters;
+    const page = await readJobPage(this.#options, view, isEmpty ? { ...range, endOffset: 0 } : range);
+    return isFailure(page) ? page : { ...page, topicId };
+  }
+
+  async #view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
+    const { replicas, sharePartitions } = this.#options;
+    const partition = replicas.findPartition(address);
+    if (isFailure(partition)) return partition;
+    const observed = await sharePartitions.observe(groupId, address, deadlineMs);
+    if (isFailure(observed) && observed.error !== 'RESOURCE_NOT_FOUND') {
+      if (observed.error !== 'FENCED_STATE_EPOCH') return observed;
+      return failure('OFFSET_NOT_AVAILABLE', 'the offsets of the group were just changed: try again');
+    }
+    const error = checkCurrent(partition);
+    if (error !== undefined) return error;
+    if (!isFailure(observed)) {
+      const { records, settings, hasPausedDeadLetters } = observed;
+      const { jobs, isInspected } = records;
+      const [isCommitted, filter] = [settings.isolationLevel === 'read_committed', settings.rules?.filter];
+      return { partition, jobs, isCommitted, filter, isInspected, hasPausedDeadLetters, owner: records };
+    }
+    const { leading } = partition;
+    const cancelled = groupId === partition.topic ? await sharePartitions.cancelledJobs?.(partition) : [];
+    if (isFailure(cancelled)) return failure('OFFSET_NOT_AVAILABLE', cancelled.message);
+    return {
+      partition,
+      jobs: JobStates.unread(partition.log.logStartOffset, cancelled),
+      isCommitted: true,
+      filter: undefined,
+      isInspected: true,
+      hasPausedDeadLetters: false,
+      owner: leading!,
+    };
+  }
+
+  #counterOf({ owner, partition }: View): BacklogCounter {
+    const counter = this.#counters.get(owner) ?? new BacklogCounter(partition, this.#options);
+    this.#counters.set(owner, counter);
+    return counter;
+  }
+
+  async #scheduled({ topicId, index }: Partition): Promise<CallAnswer<'count'> | Failure | undefined> {
+    const { schedules } = this.#options;
+    if (!schedules.isUsed) return undefined;
+    const destination = { topicId, partition: index };
+    return schedules.askWithin('count', { destination }, SCHEDULES_TIMEOUT_MS);
+  }
+}
+
+/** The coordinator learns of a delivery only after the log has it. The sequence of its producer tells how many of the counted records that are. */
+function undelivered({ log, highWatermark }: Partition, scheduled: CallAnswer<'count'>): number {
+  const { count, producerId, producerEpoch, sequence } = scheduled;
+  const last = log.producer(producerId)?.batches.findLast(({ lastOffset }) => lastOffset < highWatermark);
+  if (last?.epoch !== producerEpoch) return count;
+  // The signed difference of two sequences, which wrap around at 2^31.
+  const delivered = ((last.lastSequence + 1 - sequence) << 1) >> 1;
+  return Math.max(0, count - Math.max(0, delivered));
+}

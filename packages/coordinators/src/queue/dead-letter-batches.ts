@@ -1,0 +1,124 @@
+// Copies records that a share group has given up into batches for its dead-letter topic. The headers that tell their origin are those of
+// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id` and `missing`.
+
+import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
+import type { DeadLetter, DeathCause } from '@tidemark/queue';
+import {
+  BatchBuilder,
+  DEAD_LETTER_HEADER_PREFIX as PREFIX,
+  DELAY_HEADER,
+  DELAY_LEVEL_HEADER,
+  DELIVER_AT_HEADER,
+  type BuildOptions,
+  type RecordCursor,
+  type RecordHeader,
+} from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
+
+export interface DeadLetterOrigin {
+  readonly groupId: string;
+  readonly partition: Partition;
+}
+
+/** The dead letter of one record. */
+export interface RecordCopy {
+  readonly offset: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly RecordHeader[];
+  /** About the size of the headers that tell the origin. */
+  readonly addedBytes: number;
+}
+
+/** They get another name, so that a dead letter does not expire, and is not delayed when it is sent again. */
+const TIME_HEADERS: ReadonlySet<string> = new Set([
+  EXPIRATION_HEADER,
+  DELIVER_AT_HEADER,
+  DELAY_HEADER,
+  DELAY_LEVEL_HEADER,
+]);
+const MISSING = originHeader('missing', 'The record was deleted from its topic before it was copied.');
+
+const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> = {
+  rejected: () => 'A consumer has rejected the record.',
+  expired: () => 'The record has expired.',
+  'deliveries exhausted': (count) => `The record was delivered ${count} times without success.`,
+};
+
+/**
+ * Copies at least one record of `letters`, which are in offset order, from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
+ * if it was deleted. The copies are views of its memory.
+ */
+export function copyRecords(
+  letters: readonly DeadLetter[],
+  firstOffset: number,
+  cursor: RecordCursor | undefined,
+  origin: DeadLetterOrigin,
+  maxBytes: number,
+): readonly RecordCopy[] {
+  const copies: RecordCopy[] = [];
+  let hasRecord = cursor?.next() === true;
+  for (let at = 0, offset = firstOffset, sizeBytes = 0; sizeBytes < maxBytes; offset++) {
+    if (offset > letters[at]!.lastOffset) at += 1;
+    const letter = letters[at];
+    if (letter === undefined) break;
+    offset = Math.max(offset, letter.firstOffset);
+    while (hasRecord && cursor!.offset < offset) hasRecord = cursor!.next();
+    // The rest is in a later batch.
+    if (!hasRecord && offset > firstOffset) break;
+    const added = originHeaders(letter, offset, origin);
+    const record = hasRecord && cursor!.offset === offset ? cursor : undefined;
+    const [key, value] = [record?.key() ?? null, record?.value() ?? null];
+    const headers = record === undefined ? [...added, MISSING] : [...ownHeaders(record.headers()), ...added];
+    copies.push({ offset, key, value, headers, addedBytes: sizeOf(added) });
+    sizeBytes += (key?.length ?? 0) + (value?.length ?? 0) + sizeOf(headers);
+  }
+  return copies;
+}
+
+export function batchOf(
+  copies: readonly RecordCopy[],
+  timestampMs: TimestampMs,
+  options: BuildOptions,
+): Uint8Array {
+  const builder = new BatchBuilder({ capacityBytes: 16_384 });
+  for (const { key, value, headers } of copies) builder.append(timestampMs, key, value, headers);
+  return builder.build(options);
+}
+
+/** A record that was a dead letter before loses the headers of that time, so that they do not accumulate. */
+const ownHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =>
+  headers
+    .filter(({ key }) => !key.startsWith(PREFIX))
+    .map((header) =>
+      TIME_HEADERS.has(header.key) ? { key: PREFIX + header.key, value: header.value } : header,
+    );
+
+/** Each header has two lengths, which usually take up to 4 bytes. */
+const sizeOf = (headers: readonly RecordHeader[]): number =>
+  headers.reduce((sum, { key, value }) => sum + 4 + key.length + (value?.length ?? 0), 0);
+
+function originHeaders(
+  { cause, deliveryCount, reason }: DeadLetter,
+  offset: number,
+  { groupId, partition }: DeadLetterOrigin,
+): readonly RecordHeader[] {
+  const message = MESSAGES[cause](deliveryCount);
+  return [
+    originHeader('topic', partition.topic),
+    originHeader('topic.id', partition.topicId),
+    originHeader('partition', partition.index),
+    originHeader('offset', offset),
+    originHeader('group', groupId),
+    originHeader('delivery.count', deliveryCount),
+    originHeader('reason', cause),
+    originHeader('message', reason === undefined ? message : `${message.slice(0, -1)}: ${reason}`),
+  ];
+}
+
+function originHeader(name: string, value: string | number): RecordHeader {
+  return { key: PREFIX + name, value: encodeUtf8(String(value)) };
+}
+
+export const originName = ({ groupId, partition }: DeadLetterOrigin): string =>
+  `dead letters of share group ${groupId} from ${partitionName(partition.topic, partition.index)}`;

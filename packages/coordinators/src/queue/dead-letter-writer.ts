@@ -1,0 +1,182 @@
+// Writes the dead letters of share groups to their topics, for the owner of the setting.
+//
+// Contract: a dead letter contains the whole record or is not written. Nothing is retried here. After a timeout or a crash, some can be written twice.
+
+import { byteString, integer, struct, topicName } from '@tidemark/codec';
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import {
+  failure,
+  isFailure,
+  type ErrorName,
+  type Failure,
+  type Offset,
+  type PartitionIndex,
+  type TopicName,
+} from '@tidemark/core';
+import type { DeadLetter } from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import { readBatchHeader, RecordCursor, type Codecs, type CompressionType } from '@tidemark/record';
+import {
+  batchedCalls,
+  type CallContext,
+  type InternalProducer,
+  type InternalWrite,
+  type WriteOutcome,
+  readPartition,
+  type ReplicaManager,
+} from '@tidemark/replica';
+import { batchOf, copyRecords, type DeadLetterOrigin, type RecordCopy } from './dead-letter-batches.ts';
+
+export interface DeadLetterWriterOptions extends CallContext {
+  readonly codecs: Codecs;
+  readonly producer: Pick<InternalProducer, 'check' | 'write'>;
+  readonly replicas: Pick<ReplicaManager, 'produce'>;
+}
+
+/** What became of the dead letters after those of the previous result, up to `lastOffset`. */
+export interface DeadLetterResult {
+  readonly lastOffset: number;
+  readonly outcome: WriteOutcome;
+}
+
+type Destination = Omit<InternalWrite, 'batch'>;
+
+/** Copies of records, with the compression and the size of the batch that contains the records. */
+interface Source {
+  readonly copies: readonly RecordCopy[];
+  readonly compression: CompressionType;
+  readonly sizeBytes: number;
+}
+
+/** Larger records have a batch of their own. */
+const BATCH_BYTES = 256 * 1024;
+
+/** These errors of a read concern the record, not its partition. */
+const UNREADABLE: ReadonlySet<ErrorName> = new Set([
+  'CORRUPT_MESSAGE',
+  'INVALID_RECORD',
+  'KAFKA_STORAGE_ERROR',
+  'MESSAGE_TOO_LARGE',
+]);
+
+export class DeadLetterWriter {
+  readonly #options: DeadLetterWriterOptions;
+
+  constructor(options: DeadLetterWriterOptions) {
+    this.#options = options;
+    serveLevel1(options);
+  }
+
+  /**
+   * Makes one attempt for the first records of `letters`, which are in offset order, from `firstOffset` in the first one on. Returns at least one result. A batch is rejected only for a single
+   * record. An outcome that concerns the other records, too, is the last one.
+   */
+  async write(
+    letters: readonly DeadLetter[],
+    firstOffset: number,
+    origin: DeadLetterOrigin,
+    topic: TopicName,
+  ): Promise<readonly DeadLetterResult[]> {
+    const first = (outcome: WriteOutcome): readonly DeadLetterResult[] => [
+      { lastOffset: firstOffset, outcome },
+    ];
+    const destination = this.#destination(origin, topic);
+    if (isFailure(destination)) return first({ type: 'rejected', scope: 'destination', error: destination });
+    const blocked = this.#options.producer.check(destination);
+    if (blocked !== undefined) return first(blocked);
+    const source = await this.#read(letters, firstOffset, origin);
+    if (!isFailure(source)) return this.#write(destination, source, source.copies);
+    if (UNREADABLE.has(source.error)) return first({ type: 'rejected', scope: 'batch', error: source });
+    return first({ type: 'retriable', error: source });
+  }
+
+  #destination({ groupId, partition }: DeadLetterOrigin, name: TopicName): Destination | Failure {
+    const image = this.#options.image();
+    const topic = image.topicByName(name);
+    if (topic === undefined) {
+      return failure('UNKNOWN_TOPIC_OR_PARTITION', `the dead-letter topic ${name} does not exist: create it`);
+    }
+    const chosen = image.deadLetterOwner(groupId);
+    if (chosen !== undefined && chosen.topicId !== topic.id) {
+      const message = `the dead-letter topic ${name} was created again, but not by ${chosen.owner.principal}: set ${DEAD_LETTER_TOPIC_CONFIG} again to use it`;
+      return failure('INCONSISTENT_TOPIC_ID', message);
+    }
+    // The partition is chosen as in Kafka.
+    const index = (partition.index % topic.partitions.length) as PartitionIndex;
+    return { topicId: topic.id, partition: index, owner: chosen?.owner, source: partition.topic };
+  }
+
+  async #read(
+    letters: readonly DeadLetter[],
+    firstOffset: number,
+    origin: DeadLetterOrigin,
+  ): Promise<Source | Failure> {
+    const { codecs } = this.#options;
+    const read = await readPartition(origin.partition, {
+      offset: firstOffset as Offset,
+      currentLeaderEpoch: undefined,
+      isolationLevel: undefined,
+      maxBytes: 1,
+      atLeastOne: true,
+    });
+    const [part] = read.parts;
+    if (part === undefined) {
+      if (read.failure !== undefined && read.failure.error !== 'OFFSET_OUT_OF_RANGE') return read.failure;
+      if (read.highWatermark <= firstOffset)
+        return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
+      return {
+        copies: copyRecords(letters, firstOffset, undefined, origin, BATCH_BYTES),
+        compression: 'none',
+        sizeBytes: 0,
+      };
+    }
+    const cursor = new RecordCursor({ codecs });
+    cursor.load(part, firstOffset);
+    const copies = copyRecords(letters, firstOffset, cursor, origin, BATCH_BYTES);
+    const { compression, sizeBytes } = readBatchHeader(part);
+    return cursor.failure ?? { copies, compression, sizeBytes };
+  }
+
+  /** Halves a rejected batch until the records that cause the error are found. */
+  async #write(
+    destination: Destination,
+    source: Source,
+    copies: readonly RecordCopy[],
+  ): Promise<readonly DeadLetterResult[]> {
+    const { clock, codecs, producer } = this.#options;
+    const bytes = batchOf(copies, clock.wallMs(), { compression: source.compression, codecs });
+    // A record that fits into the topic as it was produced also fits as a dead letter, despite more headers and a weaker compression.
+    const addedBytes =
+      copies.length > 1 ? 0 : Math.max(copies[0]!.addedBytes, bytes.length - source.sizeBytes);
+    const outcome = await producer.write({ ...destination, addedBytes, batch: () => Promise.resolve(bytes) });
+    if (copies.length === 1 || !isRecordError(outcome))
+      return [{ lastOffset: copies.at(-1)!.offset, outcome }];
+    const half = copies.length >> 1;
+    const results = await this.#write(destination, source, copies.slice(0, half));
+    const last = results.at(-1)!.outcome;
+    if (last.type !== 'written' && !isRecordError(last)) return results;
+    return [...results, ...(await this.#write(destination, source, copies.slice(half)))];
+  }
+}
+
+const isRecordError = (outcome: WriteOutcome): boolean =>
+  outcome.type === 'rejected' && outcome.scope === 'batch';
+
+/** Brokers of the first supported version send their dead letters with a request of their own. */
+function serveLevel1(options: DeadLetterWriterOptions): void {
+  batchedCalls(options, {
+    kind: requestKinds.deadLetters,
+    timeoutMs: 0,
+    request: struct({ topic: topicName, partition: integer<PartitionIndex>(2 ** 31 - 1), bytes: byteString }),
+    handle: async (requests, timeoutMs) => {
+      const partitions = requests.map(({ topic, partition, bytes }) => ({
+        address: { topic, topicId: undefined, partition },
+        currentLeaderEpoch: undefined,
+        // The log modifies the bytes.
+        bytes: bytes.slice(),
+      }));
+      const outcomes = await options.replicas.produce({ acks: 'all', timeoutMs, partitions }).outcomes;
+      return outcomes.map((outcome) => outcome.failure);
+    },
+  });
+}

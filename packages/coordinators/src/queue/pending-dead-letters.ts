@@ -1,0 +1,199 @@
+// The dead letters of one share partition that are not stored yet.
+//
+// Contract: a record is finished when its dead letter is stored. A dead letter that its topic rejects is set aside and retried later, so that the
+// others do not wait for it. While the topic takes none at all, all of them wait.
+
+import { RetryPause, type Pauses } from '@tidemark/async';
+import { backoffMs, failure, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
+import type { DeadLetter, SharePartition } from '@tidemark/queue';
+import type { Unwritten } from '@tidemark/replica';
+import { originName, type DeadLetterOrigin } from './dead-letter-batches.ts';
+import type { DeadLetterWriter } from './dead-letter-writer.ts';
+
+export interface PendingDeadLettersOptions {
+  readonly records: SharePartition;
+  readonly origin: DeadLetterOrigin;
+  readonly writer: Pick<DeadLetterWriter, 'write'>;
+  readonly clock: Clock;
+  /** The dead-letter topic, if the group has one now. */
+  readonly topic: () => TopicName | undefined;
+  /** Resolves when the state of the records is stored. */
+  readonly stored: () => Promise<Failure | undefined>;
+  /** Closed when this broker does not serve the share partition any more. */
+  readonly pauses: Pauses;
+  /** Called when dead letters are paused, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** The latest reason why dead letters cannot be written. */
+export interface PausedDeadLetters {
+  /** Number of dead letters of the partition that are not stored yet. */
+  readonly count: number;
+  readonly error: Failure;
+}
+
+/** Dead letters of the same batch of the log are written together, up to this number. */
+const MAX_LETTERS = 500;
+const RETRY = { firstMs: 50, maxMs: 2_000 };
+const RETRY_REJECTED = { firstMs: 1_000, maxMs: 5_000 };
+/** Many or large rejected dead letters wait longer: this many times as long as their attempts took, up to `MAX_REJECTED_WAIT_MS`. */
+const REJECTED_WAIT_FACTOR = 20;
+const MAX_REJECTED_WAIT_MS = 600_000;
+/** An error is logged again after this time, in ms. */
+const LOG_INTERVAL_MS = 60_000;
+const THROTTLED = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  'the owner of the dead-letter topic setting has used up its producer_byte_rate',
+);
+
+export class PendingDeadLetters {
+  readonly #options: PendingDeadLettersOptions;
+  #isRunning = false;
+  /** Why no dead letter can be written. */
+  #blocked: Failure | undefined;
+  /** Dead letters that were rejected and wait for their next attempt. */
+  #rejected: DeadLetter[] = [];
+  /** Those whose next attempt is due, the first one last. */
+  #due: DeadLetter[] = [];
+  #rejection: Failure | undefined;
+  /** Number of times that rejected dead letters were retried, since there were none. */
+  #rounds = 0;
+  /** The time spent on attempts with a rejection since the last round was scheduled, in ms. */
+  #rejectingMs = 0;
+  #isRoundScheduled = false;
+  readonly #loggedAtMs = new Map<ErrorName, number>();
+
+  constructor(options: PendingDeadLettersOptions) {
+    this.#options = options;
+  }
+
+  get paused(): PausedDeadLetters | undefined {
+    const count = this.#options.records.status.dead;
+    const error = this.#blocked ?? this.#rejection;
+    return count === 0 || error === undefined ? undefined : { count, error };
+  }
+
+  /** Called after every change of the records. */
+  start(): void {
+    const { records, onFatal } = this.#options;
+    if (this.#isRunning || (records.status.dead === 0 && this.#due.length === 0)) return;
+    this.#isRunning = true;
+    this.#run().catch(onFatal);
+  }
+
+  async #run(): Promise<void> {
+    const { records, stored, pauses } = this.#options;
+    while (!pauses.isClosed) {
+      const added = records.takeDeadLetters();
+      const letters = added.length > 0 ? added : this.#due.splice(-1);
+      if (letters.length === 0) break;
+      // Another leader must not deliver these records again.
+      if (added.length > 0) while (!this.#isClosed() && (await stored()) !== undefined);
+      await this.#write([...letters].sort((one, other) => one.firstOffset - other.firstOffset));
+      void stored();
+    }
+    if (this.#rejected.length === 0) [this.#rejection, this.#rounds] = [undefined, 0];
+    this.#isRunning = false;
+  }
+
+  /** `letters` are in offset order. The records between them may be dead, too, but are not written. */
+  async #write(letters: readonly DeadLetter[]): Promise<void> {
+    const { records, origin, writer, pauses, clock } = this.#options;
+    let pause = new RetryPause(pauses, RETRY);
+    for (let at = 0, next = 0; at < letters.length && !pauses.isClosed;) {
+      const first = letters[at]!;
+      // Records before the start offset were deleted in the meantime.
+      next = Math.max(next, first.firstOffset, records.startOffset);
+      const topic = this.#options.topic();
+      if (topic === undefined) records.dropDeadLetters(next, first.lastOffset);
+      if (topic === undefined || next > first.lastOffset) {
+        at += 1;
+        continue;
+      }
+      const tried = letters.slice(at, at + MAX_LETTERS);
+      const startedMs = clock.monotonicMs();
+      let unwritten: Unwritten | undefined;
+      let hasRejection = false;
+      for (const { lastOffset, outcome } of await writer.write(tried, next, origin, topic)) {
+        const concerned = within(tried, next, lastOffset);
+        if (outcome.type === 'written') {
+          for (const each of concerned)
+            records.deadLettersStored(
+              Math.max(next, each.firstOffset),
+              Math.min(lastOffset, each.lastOffset),
+            );
+        } else if (outcome.type === 'rejected' && outcome.scope === 'batch') {
+          const letter = concerned.at(-1)!;
+          this.#setAside(letter, lastOffset, outcome.error);
+          hasRejection = true;
+        } else {
+          unwritten = outcome;
+          break;
+        }
+        next = lastOffset + 1;
+        pause = new RetryPause(pauses, RETRY);
+        this.#blocked = undefined;
+      }
+      if (hasRejection) this.#rejectingMs += clock.monotonicMs() - startedMs;
+      if (unwritten !== undefined) await this.#wait(unwritten, pause);
+      // A rejection needs no I/O, so a series of them would block the event loop.
+      else if (hasRejection) await pauses.wait(0);
+    }
+    this.#blocked = undefined;
+  }
+
+  #wait(unwritten: Unwritten, pause: RetryPause): Promise<void> {
+    if (unwritten.type !== 'retriable' || pause.isLongest) {
+      this.#blocked = unwritten.type === 'throttled' ? THROTTLED : unwritten.error;
+      this.#log(this.#blocked, 'they are paused');
+    }
+    if (unwritten.type !== 'throttled') return pause.wait();
+    return this.#options.pauses.wait(Math.min(unwritten.throttleMs, RETRY.maxMs));
+  }
+
+  #setAside(letter: DeadLetter, offset: number, error: Failure): void {
+    const last = this.#rejected.at(-1);
+    const { cause, deliveryCount, reason } = letter;
+    const isAdjacent =
+      last?.lastOffset === offset - 1 &&
+      last.cause === cause &&
+      last.deliveryCount === deliveryCount &&
+      last.reason === reason;
+    const firstOffset = isAdjacent ? this.#rejected.pop()!.firstOffset : offset;
+    this.#rejected.push({ firstOffset, lastOffset: offset, cause, deliveryCount, reason });
+    this.#rejection = failure(error.error, `record ${offset}: ${error.message}`);
+    this.#log(this.#rejection, 'some are paused');
+    if (!this.#isRoundScheduled) this.#retryRejected().catch(this.#options.onFatal);
+  }
+
+  async #retryRejected(): Promise<void> {
+    const { pauses } = this.#options;
+    this.#isRoundScheduled = true;
+    await pauses.wait(backoffMs(RETRY_REJECTED, ++this.#rounds, () => 0.5));
+    await pauses.wait(Math.min(REJECTED_WAIT_FACTOR * this.#rejectingMs, MAX_REJECTED_WAIT_MS));
+    this.#isRoundScheduled = false;
+    this.#rejectingMs = 0;
+    this.#due = [...this.#rejected.reverse(), ...this.#due];
+    this.#rejected = [];
+    this.start();
+  }
+
+  #log(error: Failure, consequence: string): void {
+    const { clock, origin, onError } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - (this.#loggedAtMs.get(error.error) ?? -Infinity) < LOG_INTERVAL_MS) return;
+    this.#loggedAtMs.set(error.error, nowMs);
+    onError(error, `writing ${originName(origin)}: ${consequence}`);
+  }
+
+  /** A method, so that the flag is read again after every await. */
+  #isClosed(): boolean {
+    return this.#options.pauses.isClosed;
+  }
+}
+
+/** The dead letters with records from `first` to `last`. */
+const within = (letters: readonly DeadLetter[], first: number, last: number): readonly DeadLetter[] =>
+  letters.filter(({ firstOffset, lastOffset }) => firstOffset <= last && first <= lastOffset);

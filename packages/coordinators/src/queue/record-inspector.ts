@@ -1,0 +1,111 @@
+// Looks at records before a share group gets them, if the group has a filter, an order or priorities, or if its records expire.
+//
+// Contract: yields to other work after a limited number of records. The records of a batch that cannot be decoded are delivered, so that the
+// consumer reports the error.
+
+import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/core';
+import type { SharePartition } from '@tidemark/queue';
+import { RecordCursor, type Codecs } from '@tidemark/record';
+import type { LogRead, ReadBatch } from '@tidemark/replica';
+import { Findings, type RecordRules } from './record-findings.ts';
+
+export interface RecordInspectorOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+}
+
+/** Takes about a millisecond. */
+const RECORDS_PER_STEP = 5_000;
+
+export class RecordInspector {
+  readonly #options: RecordInspectorOptions;
+
+  constructor(options: RecordInspectorOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Inspects what was read, from `inspectFrom` of `records` on. Returns the number of records that the filter passed over.
+   */
+  async inspect(
+    records: SharePartition,
+    rules: RecordRules,
+    { firstOffset: readFrom, endOffset, batches }: LogRead,
+  ): Promise<number> {
+    const begin = records.inspectFrom;
+    // If the settings of the group have changed since the read began, earlier records have to be inspected first.
+    if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
+    const { clock, codecs } = this.#options;
+    // The log has checked the batches.
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    const findings = new Findings(rules, begin);
+    let left = RECORDS_PER_STEP;
+    for (const { part, from, to, firstOffset, lastOffset } of batches) {
+      if (lastOffset < begin) continue;
+      cursor.load(part.subarray(from, to), begin);
+      while (cursor.next()) {
+        findings.add(cursor);
+        if (--left > 0) continue;
+        const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
+        // A compressed read can have more records than the limits of the partition allow.
+        if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
+        await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+        left = RECORDS_PER_STEP;
+      }
+      if (cursor.failure !== undefined) {
+        findings.deliver(Math.max(begin, firstOffset, cursor.nextOffset), lastOffset);
+      }
+      // The age of records is needed for each batch.
+      if (rules.agingMs !== undefined) records.inspected(findings.take(lastOffset + 1), this.#time);
+    }
+    records.inspected(findings.take(endOffset), this.#time);
+    return findings.filteredCount;
+  }
+
+  /** Returns why the group would not get one of these records, which are in ascending order. */
+  async check(
+    rules: RecordRules | undefined,
+    batches: readonly ReadBatch[],
+    offsets: readonly number[],
+  ): Promise<Failure | undefined> {
+    const { clock, codecs } = this.#options;
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    const missing = new Set(offsets);
+    for (const { part, from, to, firstOffset, lastOffset } of batches) {
+      const wanted = offsets.filter((offset) => firstOffset <= offset && offset <= lastOffset);
+      if (wanted.length === 0) continue;
+      cursor.load(part.subarray(from, to), wanted[0]);
+      while (cursor.next()) {
+        const failed = missing.delete(cursor.offset) ? passedOver(cursor, rules, clock.wallMs()) : undefined;
+        if (failed !== undefined) return failed;
+      }
+      if (cursor.failure !== undefined) for (const offset of wanted) missing.delete(offset);
+    }
+    await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    const [absent] = missing;
+    if (absent === undefined) return undefined;
+    const why = 'compaction has removed it, or it is a transaction marker or part of an aborted transaction';
+    return failure('OFFSET_OUT_OF_RANGE', `there is no record ${absent}: ${why}`);
+  }
+
+  get #time(): ShardTime {
+    const { clock } = this.#options;
+    return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
+  }
+}
+
+function passedOver(
+  cursor: RecordCursor,
+  rules: RecordRules | undefined,
+  wallMs: number,
+): Failure | undefined {
+  if (rules?.filter?.matches(cursor) === false) {
+    const message = `record ${cursor.offset} does not match the filter of the group: change share.filter.selector or share.filter.tags first`;
+    return failure('INVALID_RECORD_STATE', message);
+  }
+  if ((rules?.expiration?.timestampOf(cursor) ?? Infinity) > wallMs) return undefined;
+  const message = `record ${cursor.offset} has expired: change share.expiration.enable or share.record.ttl.ms first`;
+  return failure('INVALID_RECORD_STATE', message);
+}
+
+const isAtLimit = ({ inspectFrom }: SharePartition): boolean => inspectFrom === undefined;

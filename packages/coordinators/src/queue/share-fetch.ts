@@ -1,0 +1,210 @@
+// Fetches records for a member of a share group: takes what is available, or waits until there is something.
+//
+// Contract: nothing polls. A record that becomes available wakes one waiting member; if that member takes something else, it wakes the next.
+
+import type { ByteBudget } from '@tidemark/async';
+import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { sizeOf as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
+import type { Delivery, DeliveryWish, SharePartitionLeader } from './share-partition-leader.ts';
+
+export interface ShareFetchRequest extends DeliveryWish {
+  readonly member: string;
+  readonly maxWaitMs: number;
+  /** Bytes that the logs should have from the next records of the group on, before any is taken. Default: 1. */
+  readonly minBytes?: number;
+  readonly partitions: readonly SharePartitionLeader[];
+}
+
+/** One result for each partition of the request. */
+export type ShareFetchAnswer = readonly (Delivery | Failure)[];
+
+export interface ShareFetching {
+  /** The bytes stay reserved in the response budget. The caller gives them back. */
+  readonly answer: Promise<ShareFetchAnswer>;
+  /** Called when the client has disconnected. Stops waiting. */
+  cancel(): void;
+}
+
+/** Maximum size of the records from one partition in a response, as for other consumers (`max.partition.fetch.bytes`). */
+const PARTITION_BYTES = 1024 * 1024;
+/** A member that never waits would never get records, because their permits have to be requested first. In ms. */
+const PERMIT_WAIT_MS = 100;
+const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
+const OVERLOADED = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  'too many fetches are waiting for memory: try again later',
+);
+
+export class ShareFetchPath {
+  readonly #clock: Clock;
+  readonly #replicas: Pick<ReplicaManager, 'fetch'>;
+  readonly #responses: ByteBudget;
+  readonly #maxWaiting: number;
+  /** Ends the wait of each waiting request. */
+  readonly #waiting = new Set<() => void>();
+  /**
+   * The number of the last request that began with the partition. It is kept for each group and partition, because a common counter can give
+   * one group the same start every time.
+   */
+  readonly #lastFirst = new WeakMap<SharePartitionLeader, number>();
+  #requestCount = 0;
+  #isClosed = false;
+
+  /** `maxWaiting` limits the number of waiting requests. Further ones are answered at once. */
+  constructor(clock: Clock, replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget'>, maxWaiting: number) {
+    this.#clock = clock;
+    this.#replicas = replicas;
+    this.#responses = replicas.responseBudget;
+    this.#maxWaiting = maxWaiting;
+  }
+
+  fetch(request: ShareFetchRequest): ShareFetching {
+    const wait = new Wait();
+    const answer = this.#fetch(request, wait).finally(() => {
+      // This request may have been woken for records that it has not taken.
+      for (const partition of request.partitions) partition.wakeNext();
+    });
+    return { answer, cancel: () => wait.cancel() };
+  }
+
+  /** Ends all waits. Later requests do not wait. */
+  close(): void {
+    this.#isClosed = true;
+    for (const end of [...this.#waiting]) end();
+  }
+
+  async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchAnswer> {
+    const { partitions, maxWaitMs, minBytes = 1 } = request;
+    const minWaitMs = partitions[0]?.isRateLimited === true ? PERMIT_WAIT_MS : 0;
+    const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
+    if (minBytes > 1 && maxWaitMs > 0) {
+      await this.#accumulate(request, minBytes, endMs, wait);
+      if (wait.isCancelled) return partitions.map(() => NOTHING);
+    }
+    for (;;) {
+      const seen = availabilities(partitions);
+      const results = await this.#take(request);
+      const isDone = results.some((result) => isFailure(result) || result.acquired.length > 0);
+      const leftMs = endMs - this.#clock.monotonicMs();
+      const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;
+      if (isDone || leftMs <= 0 || !canWait || wait.isCancelled) return results;
+      // Otherwise, something has changed during the attempt.
+      if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
+    }
+  }
+
+  /** Waits like an ordinary fetch at the next records of the group, so that a backlog never waits, and no lock runs out meanwhile. */
+  async #accumulate(request: ShareFetchRequest, minBytes: number, endMs: number, wait: Wait): Promise<void> {
+    const reads = await Promise.all(request.partitions.map((each) => each.nextRead(request.member, request)));
+    if (!reads.every((read) => read !== undefined) || wait.isCancelled) return;
+    const fetching = this.#replicas.fetch({
+      partitions: reads.map((read) => ({
+        ...read,
+        currentLeaderEpoch: undefined,
+        maxBytes: PARTITION_BYTES,
+      })),
+      isolationLevel: reads[0]?.isolationLevel,
+      minBytes,
+      maxBytes: Math.min(minBytes, request.maxBytes),
+      maxWaitMs: endMs - this.#clock.monotonicMs(),
+    });
+    wait.end = () => fetching.cancel();
+    const fetched = await fetching.answer;
+    if (!isFailure(fetched)) this.#responses.giveBack(fetchedBytes(fetched.outcomes));
+  }
+
+  async #take({ member, partitions, ...wish }: ShareFetchRequest): Promise<ShareFetchAnswer> {
+    const results = partitions.map((): Promise<Delivery | Failure> => Promise.resolve(NOTHING));
+    if (!partitions.some((partition) => partition.hasNews(member))) {
+      return partitions.map(() => NOTHING);
+    }
+    const hasPriorities = partitions.length > 1 && partitions[0]!.hasPriorities;
+    const urgencies = hasPriorities ? await urgenciesOf(partitions, member, wish) : [];
+    const taken = Math.min(wish.maxBytes, partitions.length * PARTITION_BYTES);
+    if (!(await this.#responses.take(taken))) return partitions.map(() => OVERLOADED);
+    let leftBytes = taken;
+    let { maxRecords } = wish;
+    let minUrgency = 0;
+    for (const at of this.#order(member, partitions, urgencies)) {
+      // The member would not know which records of a response are the urgent ones.
+      if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
+      const partition = partitions[at]!;
+      if (!partition.hasNews(member)) continue;
+      const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
+      const hasOthers = maxRecords < wish.maxRecords;
+      const result = await partition.deliver(member, { hasOthers, ...wish, maxBytes, maxRecords });
+      // Deliveries from several partitions are stored at the same time.
+      results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
+      if (isFailure(result)) continue;
+      leftBytes -= result.sizeBytes;
+      if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
+      if (wish.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
+      for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
+    }
+    const answer = (await Promise.all(results)).map((result, at) =>
+      isFailure(result) ? result : partitions[at]!.send(member, result, wish.reportsStarts === true),
+    );
+    // The first batch may be larger than the reserved size. The budget is then overdrawn.
+    this.#responses.giveBack(taken - sizeOf(answer));
+    return answer;
+  }
+
+  /** The indexes of the partitions with news: the most urgent first, and then the one that has not been first for the longest time. */
+  #order(
+    member: string,
+    partitions: readonly SharePartitionLeader[],
+    urgencies: readonly number[],
+  ): readonly number[] {
+    const lastFirst = (at: number): number => this.#lastFirst.get(partitions[at]!) ?? 0;
+    const order = [...partitions.keys()]
+      .filter((at) => partitions[at]!.hasNews(member))
+      .sort(
+        (one, other) => (urgencies[other] ?? 0) - (urgencies[one] ?? 0) || lastFirst(one) - lastFirst(other),
+      );
+    if (order[0] !== undefined) this.#lastFirst.set(partitions[order[0]]!, ++this.#requestCount);
+    return order;
+  }
+
+  /** Resolves when records may be available, after `leftMs`, or when the request is cancelled. */
+  #woken(partitions: readonly SharePartitionLeader[], leftMs: number, wait: Wait): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiting.delete(end);
+        for (const remove of removes) remove();
+        resolve();
+      };
+      const timer = this.#clock.setTimer(leftMs, end);
+      const removes = partitions.map((partition) => partition.onAvailable(end));
+      this.#waiting.add(end);
+      wait.end = end;
+    });
+  }
+}
+
+class Wait {
+  isCancelled = false;
+  end = (): void => undefined;
+
+  cancel(): void {
+    this.isCancelled = true;
+    this.end();
+  }
+}
+
+function urgenciesOf(
+  partitions: readonly SharePartitionLeader[],
+  member: string,
+  wish: DeliveryWish,
+): Promise<readonly number[]> {
+  return Promise.all(partitions.map(async (each) => (each.hasNews(member) ? each.urgency(member, wish) : 0)));
+}
+
+function availabilities(partitions: readonly SharePartitionLeader[]): number {
+  return partitions.reduce((sum, each) => sum + each.availabilities, 0);
+}
+
+/** Total size of the batches, in bytes. */
+export function sizeOf(results: ShareFetchAnswer): number {
+  return results.reduce((sum, result) => sum + (isFailure(result) ? 0 : result.sizeBytes), 0);
+}

@@ -1,0 +1,732 @@
+// Serves one partition to one share group while this broker leads the partition: loads the state, reads records from the log, stores every
+// change before it is answered, and ends expired locks.
+//
+// Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be created.
+
+import { Pauses } from '@tidemark/async';
+import {
+  DeadlineTimer,
+  failure,
+  invariant,
+  isFailure,
+  sizeOfParts,
+  partitionName,
+  type Clock,
+  type Failure,
+  type Offset,
+  type ShardTime,
+  type TopicName,
+} from '@tidemark/core';
+import {
+  DEFAULT_LEVEL,
+  SharePartition,
+  type Acknowledgement,
+  type AcquiredRange,
+  type Departure,
+  type RecordDescription,
+  type SharePartitionId,
+  type SharePartitionSettings,
+  type SharePartitionStatus,
+  type ShareSnapshot,
+  type StateBatch,
+} from '@tidemark/queue';
+import {
+  type PartitionWatcher,
+  type Partition,
+  type LeadingReplica,
+  type PartitionAddress,
+  bytesOf,
+  deliverableBatches,
+} from '@tidemark/replica';
+import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import { DeliveryGate, type PermitSource } from './delivery-gate.ts';
+import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
+import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
+import type { RecordInspector } from './record-inspector.ts';
+import { RecordReader } from './record-reader.ts';
+import { checkRedeliverable } from './redeliverable.ts';
+import { BROKER_MEMORY, withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import type { ShareStates } from './share-states.ts';
+
+export interface SharePartitionLeaderOptions {
+  readonly id: SharePartitionId;
+  readonly partition: Partition;
+  readonly leading: LeadingReplica;
+  readonly clock: Clock;
+  readonly states: Pick<ShareStates, 'committed' | 'read' | 'write'>;
+  /** The current settings of the group. */
+  readonly settings: () => ShareGroupSettings;
+  readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly permits: PermitSource;
+  /** Reads the ranges of records that must never be delivered to this group. */
+  readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
+  /** `share.coordinator.write.timeout.ms` */
+  readonly writeTimeoutMs: number;
+  /** Whether the share partitions of this broker together have used up their memory. */
+  readonly isMemoryLow: () => boolean;
+  /** Called once, when this instance cannot be used any more. */
+  readonly onEnd: () => void;
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export interface DeliveryWish {
+  readonly maxBytes: number;
+  /** See `ReadRecords`. */
+  readonly maxRecords: number;
+  readonly isExact: boolean;
+  readonly reportsStarts?: boolean;
+  readonly hasOthers?: boolean;
+  /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
+  readonly endsFormerLocks: boolean;
+  /** The member gets transaction markers, too, unless the group inspects its records. */
+  readonly withMarkers: boolean;
+}
+
+export interface NextRead {
+  readonly address: PartitionAddress;
+  readonly fetchOffset: Offset;
+  readonly isolationLevel: ShareGroupSettings['isolationLevel'];
+}
+
+/** The state of one record. */
+export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
+  readonly ok: true;
+  /** Time until the lock expires, or until the next delivery. */
+  readonly remainingMs?: number | undefined;
+  /** Of the whole partition. */
+  readonly pausedDeadLetters: PausedDeadLetters | undefined;
+}
+
+/** The current state, for counts and lists of jobs. The caller must not change it. */
+export interface ObservedRecords {
+  readonly ok: true;
+  readonly records: Pick<SharePartition, 'isInspected' | 'jobs'>;
+  readonly settings: ShareGroupSettings;
+  readonly hasPausedDeadLetters: boolean;
+}
+
+/** Tells which records a group has finished. It may learn of later changes, or not. */
+export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
+
+/** `active`: a member has locked the record. */
+export type CancelOutcome = 'cancelled' | 'active' | 'finished';
+
+/** Records for a member, with the batches that contain them. */
+export interface Delivery {
+  readonly acquired: readonly AcquiredRange[];
+  readonly parts: readonly Uint8Array[];
+  readonly sizeBytes: number;
+  /** When the records were locked, on the monotonic clock. */
+  readonly lockedAtMs: number;
+}
+
+/** A request looks for records for this time before others have their turn, in ms. */
+const READ_MS = 100;
+/** The size of a read that is not for a member. */
+const READ_BYTES = 1024 * 1024;
+const STALL_LOG_MS = 60_000;
+const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
+
+export class SharePartitionLeader implements PartitionWatcher {
+  readonly #options: SharePartitionLeaderOptions;
+  readonly #pauses: Pauses;
+  readonly #reader: RecordReader;
+  readonly #gate: DeliveryGate;
+  readonly #timer: DeadlineTimer;
+  /** Resolves when the state is loaded, or with the reason why it cannot be. */
+  readonly #loaded: Promise<Failure | undefined>;
+  #records: SharePartition | undefined;
+  #state: ShareSnapshot | undefined;
+  #deadLetters: PendingDeadLetters | undefined;
+  /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
+  readonly #members = new Set<string>();
+  /** Deliveries that are not stored yet, with their members. */
+  readonly #unconfirmed = new Map<Delivery, string>();
+  #ended: Failure | undefined;
+  /** Members read one after the other, so that no two of them read the same records. */
+  #turn: Promise<unknown> = Promise.resolve();
+  /** Answers that wait until the state is stored. */
+  #unanswered: ((outcome: Failure | undefined) => void)[] = [];
+  #isStoring = false;
+  readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
+  #cancelTurn: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
+  /** Offsets of finished records that are to be delivered again. */
+  #redelivered: number[] = [];
+  /** Members that wait for records, in the order of their requests. */
+  readonly #waiting = new Set<() => void>();
+  #usedAtMs: number;
+  #isActivating = false;
+  #stallLoggedAtMs = -Infinity;
+  /** Number of times that records may have become available. */
+  availabilities = 0;
+
+  constructor(options: SharePartitionLeaderOptions) {
+    const { clock, onFatal } = options;
+    this.#options = options;
+    this.#pauses = new Pauses(clock);
+    this.#reader = new RecordReader({ ...options, settings: () => this.#groupSettings });
+    this.#gate = new DeliveryGate({
+      ...options,
+      groupId: options.id.groupId,
+      onChange: () => this.#available(),
+    });
+    this.#usedAtMs = clock.monotonicMs();
+    this.#timer = new DeadlineTimer(clock, () => {
+      this.#records?.tick(this.#time);
+      this.#unlocked();
+    });
+    this.#loaded = this.#load().catch((cause: unknown) => {
+      onFatal(cause);
+      return failure('UNKNOWN_SERVER_ERROR');
+    });
+  }
+
+  get partition(): Partition {
+    return this.#options.partition;
+  }
+
+  get hasPriorities(): boolean {
+    return this.#options.settings().rules?.agingMs !== undefined;
+  }
+
+  get isRateLimited(): boolean {
+    return this.#gate.isLimited;
+  }
+
+  get ended(): Failure | undefined {
+    return this.#ended;
+  }
+
+  /** Undefined while the state is being loaded. */
+  get status(): SharePartitionStatus | undefined {
+    return this.#records?.status;
+  }
+
+  get pausedDeadLetters(): PausedDeadLetters | undefined {
+    return this.#deadLetters?.paused;
+  }
+
+  get sizeBytes(): number {
+    return this.#records?.sizeBytes ?? 0;
+  }
+
+  /** Whether the log has records that the group cannot get, because too many earlier ones are unfinished. */
+  get isStalled(): boolean {
+    const records = this.#records;
+    if (records === undefined || records.endOffset >= this.#reader.endOffset) return false;
+    return records.status.available === 0 && records.isFull;
+  }
+
+  /** Number of records that were given up without a dead letter. */
+  get droppedCount(): number {
+    return this.#records?.droppedCount ?? 0;
+  }
+
+  /** Number of records that were deleted from the log before they were finished. */
+  get deletedCount(): number {
+    return this.#records?.deletedCount ?? 0;
+  }
+
+  /** Number of records that the filter of the group passed over. */
+  get filteredCount(): number {
+    return this.#reader.filteredCount;
+  }
+
+  /** Whether the partition was not used since then, and has no records that need attention. */
+  isIdleSince(atMs: number): boolean {
+    const { locked = 0, waiting = 0, dead = 0 } = this.status ?? {};
+    const isUsed = locked + waiting + dead > 0 || this.#isStoring || this.#waiting.size > 0;
+    return this.#usedAtMs < atMs && !isUsed;
+  }
+
+  /** Locks records for the member and reads them. Returns nothing if none are available. They must not be sent before `confirm`. */
+  async deliver(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {
+    const refused = await this.#ready(member, wish.endsFormerLocks);
+    if (refused !== undefined) return refused;
+    return this.#inTurn(() => this.#read(member, wish));
+  }
+
+  /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
+  async urgency(member: string, wish: DeliveryWish): Promise<number> {
+    if ((await this.#ready(member, wish.endsFormerLocks)) !== undefined) return Infinity;
+    await this.#inTurn(() => this.#reader.lookAhead(this.#records!, READ_BYTES));
+    return this.#records!.urgency(this.#time) ?? DEFAULT_LEVEL;
+  }
+
+  /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
+  async nextRead(member: string, { endsFormerLocks }: DeliveryWish): Promise<NextRead | undefined> {
+    if ((await this.#ready(member, endsFormerLocks)) !== undefined) return undefined;
+    const { topic, topicId, index } = this.#options.partition;
+    const { nextOffset } = this.#records!;
+    if (nextOffset === undefined) return undefined;
+    const { isolationLevel } = this.#groupSettings;
+    return {
+      address: { topic, topicId, partition: index },
+      fetchOffset: nextOffset as Offset,
+      isolationLevel,
+    };
+  }
+
+  /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
+  async confirm(member: string, delivery: Delivery): Promise<Delivery | Failure> {
+    if (delivery.acquired.length === 0) return delivery;
+    const failed = await this.#stored();
+    if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
+    if (failed === undefined) return delivery;
+    this.takeBack(member, delivery.acquired);
+    return failed;
+  }
+
+  /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
+  send(member: string, delivery: Delivery, reportsStarts: boolean): Delivery {
+    if (delivery.acquired.length === 0 || this.#gate.send(delivery.acquired, reportsStarts)) return delivery;
+    this.takeBack(member, delivery.acquired);
+    return NOTHING;
+  }
+
+  /**
+   * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
+   * REQUEST_TIMED_OUT leaves the outcome unknown.
+   */
+  async acknowledge(
+    member: string,
+    acknowledgements: readonly Acknowledgement[],
+  ): Promise<Failure | undefined> {
+    const refused = await this.#ready(member);
+    if (refused !== undefined) return refused;
+    const failed = this.#records!.acknowledge(member, acknowledgements, this.#time);
+    this.#changed();
+    if (failed !== undefined) return failed;
+    this.#gate.acknowledged(acknowledgements);
+    const unstored = await this.#stored();
+    if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
+      return unstored;
+    // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
+    // next delivery to the same member, which has the same delivery count.
+    return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
+  }
+
+  /**
+   * Delivers finished records again, with the first attempt, or none of them: OFFSET_OUT_OF_RANGE if one is not in the log any more,
+   * INVALID_REQUEST if it does not exist yet, INVALID_RECORD_STATE if it has expired or does not match the filter, and the errors of
+   * `SharePartition.checkRedelivery`. The state is loaded again afterwards. Members keep their records.
+   */
+  async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
+    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    const error =
+      (await checkRedeliverable(this.#options.partition, this.#reader, offsets)) ??
+      this.ended ??
+      records.checkRedelivery([...this.#redelivered, ...offsets]);
+    if (error !== undefined) return error;
+    this.#redelivered.push(...records.finishedOf(offsets));
+    return this.#stored();
+  }
+
+  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire. */
+  async activate(): Promise<void> {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    if (this.#isActivating) return;
+    this.#isActivating = true;
+    await this.#loaded;
+    while (this.#ended === undefined && (await this.#inTurn(() => this.#inspect('findExpiring'))))
+      await this.#pauses.wait(1);
+    this.#isActivating = false;
+  }
+
+  /** Does not change the state of the record. */
+  async describe(offset: number): Promise<DescribedRecord | Failure> {
+    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
+    const { deadlineMs, ...described } = this.#records!.describe(offset);
+    const { pausedDeadLetters } = this;
+    if (deadlineMs === undefined) return { ok: true, ...described, pausedDeadLetters };
+    return {
+      ok: true,
+      ...described,
+      pausedDeadLetters,
+      remainingMs: Math.max(0, deadlineMs - this.#time.nowMs),
+    };
+  }
+
+  /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
+  async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
+    const { clock } = this.#options;
+    const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
+    const failed = await this.#inTime((resolve) => void checked.then(resolve));
+    if (failed !== undefined) return failed;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    while (!records.isInspected && clock.monotonicMs() < deadlineMs && this.#ended === undefined) {
+      if (!(await this.#inTurn(() => this.#inspect('inspectAgain')))) break;
+      await this.#pauses.wait(1);
+    }
+    // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
+    for (let waits = 0; waits < 10 && records.status.dead > 0 && !this.pausedDeadLetters; waits++) {
+      await this.#pauses.wait(10);
+    }
+    const hasPausedDeadLetters = this.pausedDeadLetters !== undefined;
+    return this.ended ?? { ok: true, records, settings: this.#groupSettings, hasPausedDeadLetters };
+  }
+
+  async progress(): Promise<RecordProgress | Failure> {
+    const checked = this.#loaded.then(
+      (failed) => failed ?? (this.#members.size > 0 ? undefined : this.#checkState()),
+    );
+    const failed = await this.#inTime((resolve) => void checked.then(resolve));
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    return records;
+  }
+
+  /**
+   * Finishes a record that no member holds. `store` must make `cancelled` return it first. No member gets records in the meantime, so the
+   * outcome holds even if this broker fails before the state of the group is stored.
+   */
+  async cancel(offset: number, store: () => Promise<Failure | undefined>): Promise<CancelOutcome | Failure> {
+    const progress = await this.progress();
+    if (isFailure(progress)) return progress;
+    const records = this.#records!;
+    const run = async (): Promise<CancelOutcome | Failure> => {
+      const unknown = this.#ended ?? records.checkKnown(offset);
+      if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
+      if (records.describe(offset).state === 'acquired') return 'active';
+      const failed = records.checkCancellation() ?? (await store());
+      if (failed !== undefined) return failed;
+      records.cancel(offset, offset);
+      this.#changed();
+      return 'cancelled';
+    };
+    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
+    const at = this.#cancellations.push(run) - 1;
+    this.#cancelTurn ??= this.#inTurn(() => {
+      this.#cancelTurn = undefined;
+      return Promise.all(this.#cancellations.splice(0).map((each) => each()));
+    });
+    const outcome = (await this.#cancelTurn)[at]!;
+    return isFailure(outcome) ? outcome : ((await this.#stored()) ?? outcome);
+  }
+
+  /** The member has not received these records. */
+  takeBack(member: string, acquired: readonly AcquiredRange[]): void {
+    this.#records?.takeBack(member, acquired);
+    this.#gate.takenBack(acquired);
+    this.#unlocked();
+  }
+
+  /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
+  memberGone(member: string, departure: Departure): void {
+    this.#members.delete(member);
+    for (const [delivery, receiver] of this.#unconfirmed) {
+      if (receiver !== member) continue;
+      this.#unconfirmed.delete(delivery);
+      this.#records!.takeBack(member, delivery.acquired);
+      this.#gate.takenBack(delivery.acquired);
+    }
+    this.#records?.memberGone(member, departure);
+    this.#unlocked();
+  }
+
+  /** Whether `deliver` can return something: records or an error. Also true if the state has to be loaded or checked for this member. */
+  hasNews(member: string): boolean {
+    return this.#ended !== undefined || !this.#members.has(member) || this.#canDeliver;
+  }
+
+  /** Call this when the settings of the group may have changed. */
+  settingsChanged(): void {
+    this.#gate.settingsChanged();
+  }
+
+  get #canDeliver(): boolean {
+    return this.#gate.isOpen && this.#hasRecords;
+  }
+
+  get #hasRecords(): boolean {
+    if (this.#records === undefined) return false;
+    const { nextOffset, settings } = this.#records;
+    // The group may get other records now.
+    if (settings.inspection !== this.#groupSettings.rules?.inspection) return true;
+    return nextOffset !== undefined && nextOffset < this.#reader.endOffset;
+  }
+
+  /** Calls `listener` once, when records may have become available and no earlier one takes them. Returns a function that removes it. */
+  onAvailable(listener: () => void): () => void {
+    this.#waiting.add(listener);
+    return () => this.#waiting.delete(listener);
+  }
+
+  /** Tells the next waiting member if there are records to deliver. */
+  wakeNext(): void {
+    if (this.#gate.hasPermits && !this.#hasRecords) this.#gate.returnPermits();
+    if (this.#ended === undefined && !this.#canDeliver) return;
+    const [next] = this.#waiting;
+    if (next === undefined) return;
+    this.#waiting.delete(next);
+    next();
+  }
+
+  progressed(): void {
+    if (!this.#reader.isCommitted) this.#available();
+  }
+
+  stabilized(): void {
+    if (this.#reader.isCommitted) this.#available();
+  }
+
+  /** Records were deleted, or the leadership changes. */
+  disturbed(): void {
+    this.#records?.logStartMoved(this.#options.partition.log.logStartOffset);
+    this.#available();
+  }
+
+  /** Called when this broker does not lead the partition any more, when the state was replaced, or on shutdown. */
+  end(why: Failure): void {
+    if (this.#ended !== undefined) return;
+    this.#ended = why;
+    this.#options.partition.unwatch(this);
+    this.#pauses.close();
+    this.#timer.cancel();
+    this.#gate.close();
+    for (const answer of this.#unanswered.splice(0)) answer(why);
+    while (this.#waiting.size > 0) this.wakeNext();
+    this.#options.onEnd();
+  }
+
+  get #time(): ShardTime {
+    const { clock } = this.#options;
+    return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
+  }
+
+  get #groupSettings(): ShareGroupSettings {
+    const settings = this.#options.settings();
+    return this.#records?.needsPriorities === true ? withPriorities(settings) : settings;
+  }
+
+  get #settings(): SharePartitionSettings {
+    const settings = this.#groupSettings;
+    const hasDeadLetters = this.#deadLetterTopic !== undefined;
+    const usual = { hasDeadLetters, inspection: settings.rules?.inspection, ...settings };
+    return this.#options.isMemoryLow() ? { ...usual, ...BROKER_MEMORY.limits } : usual;
+  }
+
+  /** Dead letters in the partition itself would be delivered again, without end. */
+  get #deadLetterTopic(): TopicName | undefined {
+    const { deadLetterTopic } = this.#options.settings();
+    return deadLetterTopic === this.#options.partition.topic ? undefined : deadLetterTopic;
+  }
+
+  async #load(): Promise<Failure | undefined> {
+    const { id, partition, leading, states, deadLetters, onFatal } = this.#options;
+    const state = await states.read(id, leading.leaderEpoch, this.#pauses);
+    if (this.#ended !== undefined) return this.#ended;
+    if (isFailure(state)) {
+      this.end(state);
+      return state;
+    }
+    // Writes need only the epochs.
+    this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
+    const change = changeAtStart(state, partition.highWatermark, partition.log.logEndOffset);
+    const failed = change && (await states.write(id, state, change, this.#pauses));
+    const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
+    if (isFailure(cancelled)) this.end(cancelled);
+    if (isFailure(cancelled) || this.ended !== undefined) return this.ended;
+    this.#records = new SharePartition(withChange(state, change), this.#settings, this.#time);
+    this.#records.logStartMoved(partition.log.logStartOffset);
+    for (const { firstOffset, lastOffset } of cancelled) {
+      this.#records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
+    }
+    this.#deadLetters = new PendingDeadLetters({
+      ...{ records: this.#records, origin: { groupId: id.groupId, partition }, pauses: this.#pauses },
+      ...{ writer: deadLetters, onFatal, topic: () => this.#deadLetterTopic, stored: () => this.#stored() },
+      clock: this.#options.clock,
+      onError: this.#options.onError,
+    });
+    partition.watch(this);
+    if (cancelled.length > 0) this.#unlocked();
+    else this.#changed();
+    return undefined;
+  }
+
+  async #ready(member: string, endsFormerLocks = false): Promise<Failure | undefined> {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    if (!this.#members.has(member)) {
+      const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
+      const failed = await this.#inTime((resolve) => void checked.then(resolve));
+      if (failed !== undefined) return failed;
+      if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member, 'closed');
+      this.#members.add(member);
+    }
+    const failed = this.#ended;
+    if (failed === undefined) this.#records!.settings = this.#settings;
+    return failed;
+  }
+
+  /** An operator may have changed the offsets of the group since the state was loaded. */
+  async #checkState(): Promise<Failure | undefined> {
+    const { id, states } = this.#options;
+    const state = await states.committed(id, this.#pauses);
+    if (this.#ended !== undefined) return this.#ended;
+    const known = this.#state!;
+    const isSame =
+      !isFailure(state) &&
+      state.stateEpoch === known.stateEpoch &&
+      state.createTimestampMs === known.createTimestampMs;
+    if (!isSame) this.end(isFailure(state) ? state : failure('FENCED_STATE_EPOCH'));
+    return this.ended;
+  }
+
+  #inTurn<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(read);
+    this.#turn = result;
+    return result;
+  }
+
+  /** Returns false if there is nothing to inspect at the moment. */
+  async #inspect(step: 'findExpiring' | 'inspectAgain'): Promise<boolean> {
+    const records = this.#records!;
+    records.settings = this.#settings;
+    const before = records.inspectFrom;
+    await this.#reader[step](records, READ_BYTES);
+    if (records.inspectFrom === before) return false;
+    records.tick(this.#time);
+    this.#unlocked();
+    return true;
+  }
+
+  async #read(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {
+    const { partition, clock } = this.#options;
+    const records = this.#records;
+    invariant(records !== undefined, 'the state is loaded');
+    const endMs = clock.monotonicMs() + READ_MS;
+    await this.#reader.lookAhead(records, wish.maxBytes);
+    while (this.#ended === undefined) {
+      const firstOffset = records.nextOffset;
+      if (firstOffset === undefined || firstOffset >= this.#reader.endOffset) return NOTHING;
+      const wantedCount = wish.maxRecords * (1 + this.#waiting.size);
+      if (!this.#gate.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
+      const outcome = await this.#reader.read(firstOffset, wish.maxBytes);
+      records.logStartMoved(partition.log.logStartOffset);
+      // The records were deleted while they were read.
+      if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
+      if (outcome.failure !== undefined) return outcome.failure;
+      const batches = deliverableBatches(
+        outcome,
+        wish.withMarkers && this.#groupSettings.rules === undefined && !this.#gate.isLimited,
+      );
+      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...wish };
+      await this.#reader.inspect(records, read);
+      const time = this.#time;
+      const acquired = records.acquire(member, this.#gate.limited(read), time);
+      this.#gate.acquired(acquired);
+      this.#timer.setAt(records.nextDeadlineMs);
+      this.#deadLetters?.start();
+      if (acquired.length > 0) {
+        const parts = bytesOf(batches, acquired);
+        const sizeBytes = sizeOfParts(parts);
+        const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
+        this.#unconfirmed.set(delivery, member);
+        return delivery;
+      }
+      // The next leader continues here. No response depends on it.
+      if (records.settings.inspection !== undefined) void this.#stored();
+      // There may be records behind control batches, or behind those that the filter passed over.
+      if (records.nextOffset === firstOffset) return NOTHING;
+      if (clock.monotonicMs() >= endMs) {
+        // The request continues if it has time left.
+        this.availabilities += 1;
+        return NOTHING;
+      }
+    }
+    return this.#ended;
+  }
+
+  #logStall(): void {
+    const { id, partition, clock, onError } = this.#options;
+    if (clock.monotonicMs() - this.#stallLoggedAtMs < STALL_LOG_MS) return;
+    this.#stallLoggedAtMs = clock.monotonicMs();
+    const { waiting, blocked, dead } = this.#records!.status;
+    const message = `${waiting} records wait for a retry, ${blocked} for their key and ${dead} for their dead letters, which is the limit: later ones are delivered when some of these are finished`;
+    const name = partitionName(partition.topic, partition.index);
+    onError(failure('POLICY_VIOLATION', message), `delivering ${name} to share group ${id.groupId}`);
+  }
+
+  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
+  #stored(): Promise<Failure | undefined> {
+    if (this.#ended !== undefined) return Promise.resolve(this.#ended);
+    const { clock, onFatal } = this.#options;
+    return this.#inTime((resolve) => {
+      this.#unanswered.push(resolve);
+      if (this.#isStoring) return;
+      this.#isStoring = true;
+      // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
+      clock.setTimer(0, () => void this.#store().catch(onFatal));
+    });
+  }
+
+  /** Resolves with the outcome that `start` reports, or with REQUEST_TIMED_OUT. */
+  #inTime(start: (resolve: (outcome: Failure | undefined) => void) => void): Promise<Failure | undefined> {
+    const { clock, writeTimeoutMs } = this.#options;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));
+      start((outcome) => {
+        timer.cancel();
+        resolve(outcome);
+      });
+    });
+  }
+
+  /** Writes changes one after the other. Those that arrive during a write are written together. */
+  async #store(): Promise<void> {
+    const { id, states } = this.#options;
+    while (this.#unanswered.length > 0) {
+      const records = this.#records!;
+      let change = records.takeChanges(this.#time);
+      const redelivered = records.finishedOf(this.#redelivered.splice(0));
+      if (redelivered.length > 0) {
+        change = withRedelivered(change ?? { ...records.completion, batches: [] }, redelivered);
+      }
+      const answers = this.#unanswered;
+      this.#unanswered = [];
+      const failed = change && (await states.write(id, this.#state!, change, this.#pauses));
+      if (failed !== undefined) this.end(failed);
+      for (const answer of answers) answer(failed && this.#ended);
+      if (redelivered.length > 0) this.end(RELOADING);
+    }
+    this.#isStoring = false;
+  }
+
+  /** No response depends on this, but without it, the next leader would keep the locks. */
+  #unlocked(): void {
+    this.#changed();
+    if (this.#records !== undefined) void this.#stored();
+  }
+
+  /** After every change: sets the next deadline, and wakes a member if it can get records. */
+  #changed(): void {
+    if (this.#records === undefined || this.#ended !== undefined) return;
+    this.#timer.setAt(this.#records.nextDeadlineMs);
+    this.#available();
+    this.#deadLetters?.start();
+  }
+
+  #available(): void {
+    this.availabilities += 1;
+    this.wakeNext();
+    if (this.isStalled) this.#logStall();
+  }
+}
+
+/** Kafka's clients repeat a request after this error. */
+const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
+const TOO_LATE = failure(
+  'REQUEST_TIMED_OUT',
+  'the state of the share group could not be read or stored within share.coordinator.write.timeout.ms',
+);

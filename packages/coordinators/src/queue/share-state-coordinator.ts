@@ -1,0 +1,172 @@
+// The states of share partitions that this broker coordinates, in its partitions of `__share_group_state`.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { isFailure, SHARE_STATE_TOPIC, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
+import {
+  shareStateKey,
+  ShareStateShard,
+  type RateLimit,
+  type ReadShareStateResponse,
+  type SharePartitionId,
+  type ShareSnapshot,
+  type ShareStateRequest,
+  type ShareStateTypes,
+  type StoredStarts,
+} from '@tidemark/queue';
+import type { LeadershipListener } from '@tidemark/replica';
+import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatedPartitionOptions, CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
+import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
+import { RateLimiter } from './rate-limiter.ts';
+
+export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
+  readonly self: BrokerId;
+  /** The metadata image that the local partitions have applied. */
+  readonly image: () => MetadataImage;
+  /** The current rate limit of a group. */
+  readonly rateLimit: (groupId: string) => RateLimit | undefined;
+  /** The maximum number of batches in a page of a state. */
+  readonly pageBatches: number;
+}
+
+const MAX_RECORDS_PER_WRITE = 1_000;
+
+class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
+  readonly #shard: ShareStateShard;
+  readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
+  /** By group. A group without one has no recent starts. */
+  readonly #limiters = new Map<string, RateLimiter>();
+  #grantCount = 0;
+
+  constructor(
+    options: CoordinatedPartitionOptions,
+    { image, pageBatches, rateLimit }: ShareStateCoordinatorOptions,
+  ) {
+    const shard = new ShareStateShard({ pageBatches, isAllowed: () => image().allows('shareStatePages') });
+    super(options, shard);
+    this.#shard = shard;
+    this.#rateLimit = rateLimit;
+  }
+
+  override end(): void {
+    super.end();
+    for (const limiter of [...this.#limiters.values()]) limiter.close();
+  }
+
+  /** Undefined if the group has no rate limit. */
+  limiter(groupId: string): RateLimiter | Failure | undefined {
+    return this.refusal() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
+  }
+
+  settingsChanged(): void {
+    for (const limiter of [...this.#limiters.values()]) limiter.update();
+  }
+
+  describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
+    return this.refusal() ?? this.#shard.describe(id);
+  }
+
+  states(): ReturnType<ShareStateShard['states']> | readonly [] {
+    return this.refusal() === undefined ? this.#shard.states() : [];
+  }
+
+  async deleteMissing(exists: (topicId: TopicId) => boolean): Promise<void> {
+    await this.writeAll((_time, max) => this.#shard.deleteMissing(exists, max), MAX_RECORDS_PER_WRITE);
+  }
+
+  protected override onActive(): void {
+    for (const [groupId, stored] of [...this.#shard.starts()]) {
+      const limiter = this.#openLimiter(groupId, stored);
+      if (limiter === undefined) void this.#storeStarts(groupId, undefined);
+      else limiter.update();
+    }
+  }
+
+  #openLimiter(groupId: string, stored: StoredStarts | undefined): RateLimiter | undefined {
+    const { clock, leading } = this.options;
+    const limit = this.#rateLimit(groupId);
+    if (limit === undefined) return undefined;
+    const options = {
+      clock,
+      limit: () => this.#rateLimit(groupId),
+      newGrantId: () => `${leading.leaderEpoch}-${++this.#grantCount}`,
+      store: (starts: StoredStarts | undefined) => this.#storeStarts(groupId, starts),
+      onEnd: () => void this.#limiters.delete(groupId),
+    };
+    const limiter = new RateLimiter(options, limit, stored);
+    this.#limiters.set(groupId, limiter);
+    return limiter;
+  }
+
+  async #storeStarts(groupId: string, value: StoredStarts | undefined): Promise<Failure | undefined> {
+    const response = await this.ask({ type: 'writeStarts', groupId, value }).answer;
+    return response.ok ? undefined : response;
+  }
+}
+
+export class ShareStateCoordinator {
+  readonly #options: ShareStateCoordinatorOptions;
+  readonly #coordinator: Coordinator<ShareStateTypes, CoordinatedShareStates>;
+  #cleaning: DeletedTopicCleaner | undefined;
+
+  constructor(options: ShareStateCoordinatorOptions) {
+    this.#options = options;
+    this.#coordinator = new Coordinator({
+      ...options,
+      topic: SHARE_STATE_TOPIC,
+      keyName: 'share partition',
+      open: (partition) => new CoordinatedShareStates(partition, options),
+    });
+  }
+
+  /** Call this before the replica manager opens its partitions. */
+  follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
+    this.#coordinator.follow(source);
+    this.#cleaning = new DeletedTopicCleaner(
+      this.#options,
+      'removing the share group states of deleted topics',
+      async (exists) => {
+        for (const served of this.#coordinator.partitions) await served.deleteMissing(exists);
+      },
+    );
+  }
+
+  /** Sends a request to the coordinator of the share partition, if it is this broker. */
+  async ask(request: Unnumbered<ShareStateRequest>): Promise<{ readonly ok: true } | ReadShareStateResponse> {
+    const found = this.#coordinator.find(shareStateKey(request.id));
+    return isFailure(found) ? found : found.ask(request).answer;
+  }
+
+  /** The committed state without its pages. */
+  describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
+    const found = this.#coordinator.find(shareStateKey(id));
+    return isFailure(found) ? found : found.describe(id);
+  }
+
+  /** The rate limiter of a group, if this broker coordinates it. Undefined if the group has no limit. */
+  limiter(groupId: string): RateLimiter | Failure | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.limiter(groupId);
+  }
+
+  /** Call this when the metadata has changed. */
+  settingsChanged(): void {
+    for (const served of this.#coordinator.partitions) served.settingsChanged();
+  }
+
+  /** The committed states of all partitions that this broker serves. */
+  *states(): ReturnType<ShareStateShard['states']> {
+    for (const served of this.#coordinator.partitions) yield* served.states();
+  }
+
+  get status(): CoordinatorStatus {
+    return this.#coordinator.status;
+  }
+
+  /** Answers all waiting requests. */
+  async close(): Promise<void> {
+    this.#coordinator.close();
+    await this.#cleaning?.close();
+  }
+}

@@ -1,0 +1,255 @@
+// Reads and writes the states of share partitions at their coordinators, on any broker.
+//
+// Contract: errors that pass are retried. `initialize`, `delete` and `summary` give up after `GIVE_UP_MS`. The leader of a partition retries
+// until its leadership ends.
+
+import { Pauses } from '@tidemark/async';
+import { byteString, listOf, MalformedRecord, struct, trailing, type FieldCodec } from '@tidemark/codec';
+import type { TopicImage } from '@tidemark/controller';
+import { failure, isFailure, SHARE_STATE_TOPIC, type Failure } from '@tidemark/core';
+import {
+  decodePage,
+  decodeShareStateRecord,
+  encodeShareStateRecord,
+  partsOf,
+  shareStateKey,
+  type PagedState,
+  type SharePartitionId,
+  type ShareSnapshot,
+  type ShareStateChange,
+} from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import {
+  batchedCalls,
+  brokerCalls,
+  RETRIABLE_AT_COORDINATOR,
+  type BrokerCalls,
+  type CallContext,
+} from '@tidemark/replica';
+import type { ShareStateCoordinator } from './share-state-coordinator.ts';
+
+export interface ShareStatesOptions extends CallContext {
+  /** Creates `__share_group_state` if necessary. */
+  readonly ensureTopic: (timeoutMs: number) => Promise<TopicImage | Failure>;
+  /** The coordinator on this broker. */
+  readonly coordinator: Pick<ShareStateCoordinator, 'ask' | 'describe'>;
+}
+
+/** The offsets of a share group in one partition. */
+export interface ShareStateSummary {
+  readonly ok: true;
+  readonly stateEpoch: number;
+  readonly leaderEpoch: number;
+  readonly startOffset: number;
+  /** Number of finished records after the start offset. */
+  readonly completeCount: number;
+}
+
+const TIMEOUT_MS = 5_000;
+const GIVE_UP_MS = 15_000;
+const RETRY = { firstMs: 10, maxMs: 500, errors: RETRIABLE_AT_COORDINATOR };
+
+const WRITES = ['initialize', 'write', 'delete'] as const;
+type Write = (typeof WRITES)[number];
+const READS = ['read', 'summary'] as const;
+type Read = (typeof READS)[number];
+
+/** Fields that a request does not need are empty. */
+const EMPTY: ShareSnapshot = {
+  ...{ snapshotEpoch: 0, stateEpoch: 0, leaderEpoch: 0, startOffset: 0, completeCount: 0 },
+  ...{ createTimestampMs: 0, writeTimestampMs: 0, batches: [] },
+};
+
+interface StateMessage<Type> {
+  readonly type: Type;
+  readonly id: SharePartitionId;
+  /** Only the response to `read` has pages. */
+  readonly state: PagedState & ShareSnapshot;
+}
+
+/** Uses the format of the stored records. */
+function messageCodec<Type>(types: readonly Type[]): FieldCodec<StateMessage<Type>> {
+  const record = struct({ key: byteString, value: byteString });
+  return {
+    write: (writer, { type, id, state }) => {
+      writer.byte(types.indexOf(type));
+      const { key, value } = encodeShareStateRecord({ id, type: 'snapshot', value: state });
+      record.write(writer, { key, value: value! });
+    },
+    read: (reader) => {
+      const type = types[reader.byte()];
+      const { key, value } = record.read(reader);
+      const decoded = decodeShareStateRecord(key, value);
+      if (type === undefined || !decoded.ok || decoded.record.type !== 'snapshot') {
+        throw new MalformedRecord('has no share group state');
+      }
+      return { type, id: decoded.record.id, state: decoded.record.value! };
+    },
+  };
+}
+
+const writeCodec = messageCodec<Write>(WRITES);
+type ReadMessage = StateMessage<Read>;
+const snapshotCodec = messageCodec<Read>(READS);
+const pagesCodec = trailing(listOf(byteString));
+const readCodec: FieldCodec<ReadMessage> = {
+  write: (writer, message) => {
+    const { pages = [] } = message.state;
+    snapshotCodec.write(writer, message);
+    if (pages.length > 0)
+      pagesCodec.write(
+        writer,
+        pages.map(({ bytes }) => bytes),
+      );
+  },
+  read: (reader) => {
+    const { type, id, state } = snapshotCodec.read(reader);
+    return { type, id, state: { ...state, pages: pagesCodec.read(reader)?.map(decodePage) } };
+  },
+};
+
+export class ShareStates {
+  readonly #options: ShareStatesOptions;
+  readonly #writes: BrokerCalls<StateMessage<Write>, undefined>;
+  readonly #reads: BrokerCalls<ReadMessage, ReadMessage>;
+  readonly #pauses: Pauses;
+
+  constructor(options: ShareStatesOptions) {
+    this.#options = options;
+    this.#pauses = new Pauses(options.clock);
+    this.#writes = batchedCalls(options, {
+      kind: requestKinds.shareStateWrites,
+      timeoutMs: TIMEOUT_MS,
+      request: writeCodec,
+      handle: (batch) => Promise.all(batch.map((each) => this.#write(each))),
+    });
+    this.#reads = brokerCalls(options, {
+      kind: requestKinds.shareStateReads,
+      timeoutMs: TIMEOUT_MS,
+      request: readCodec,
+      response: () => readCodec,
+      handle: (message) => this.#read(message),
+    });
+  }
+
+  /**
+   * Creates the state of a partition that a group begins to consume. Has no effect if it exists with the same state epoch, and replaces a state
+   * with an older one. A start offset of -1 is decided when a member first fetches.
+   */
+  async initialize({
+    stateEpoch,
+    startOffset,
+    ...id
+  }: SharePartitionId & { readonly stateEpoch: number; readonly startOffset: number }): Promise<
+    Failure | undefined
+  > {
+    const topic = await this.#options.ensureTopic(GIVE_UP_MS);
+    if (isFailure(topic)) return topic;
+    return call(
+      this.#writes,
+      { type: 'initialize', id, state: { ...EMPTY, stateEpoch, startOffset } },
+      this.#pauses,
+      GIVE_UP_MS,
+    );
+  }
+
+  /** No share group has ever read a partition. */
+  get isEmpty(): boolean {
+    return this.#options.image().topicByName(SHARE_STATE_TOPIC) === undefined;
+  }
+
+  /** Succeeds also if there is no state. */
+  delete(id: SharePartitionId): Promise<Failure | undefined> {
+    if (this.isEmpty) return Promise.resolve(undefined);
+    return call(this.#writes, { type: 'delete', id, state: EMPTY }, this.#pauses, GIVE_UP_MS);
+  }
+
+  /** The committed offsets of the group. RESOURCE_NOT_FOUND if it does not consume the partition. */
+  async summary(id: SharePartitionId): Promise<ShareStateSummary | Failure> {
+    const state = await this.committed(id, this.#pauses, GIVE_UP_MS);
+    if (isFailure(state)) return state;
+    const { stateEpoch, leaderEpoch, startOffset, completeCount } = state;
+    return { ok: true, stateEpoch, leaderEpoch, startOffset, completeCount };
+  }
+
+  /** The committed state without its pages. Retries until `pauses` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async committed(
+    id: SharePartitionId,
+    pauses: Pauses,
+    giveUpMs = Infinity,
+  ): Promise<ShareSnapshot | Failure> {
+    const message: ReadMessage = { type: 'summary', id, state: EMPTY };
+    const answer = await call(this.#reads, message, pauses, giveUpMs);
+    return isFailure(answer) ? answer : answer.state;
+  }
+
+  /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `pauses` is closed. */
+  async read(
+    id: SharePartitionId,
+    leaderEpoch: number,
+    pauses: Pauses,
+  ): Promise<(PagedState & ShareSnapshot) | Failure> {
+    const message: ReadMessage = { type: 'read', id, state: { ...EMPTY, leaderEpoch } };
+    const answer = await call(this.#reads, message, pauses, Infinity);
+    return isFailure(answer) ? answer : { ...answer.state, leaderEpoch };
+  }
+
+  /** `state` is what the leader has read. Retries until `pauses` is closed. After an error, a part of a large change may be stored. */
+  async write(
+    id: SharePartitionId,
+    state: ShareSnapshot,
+    change: ShareStateChange,
+    pauses: Pauses,
+  ): Promise<Failure | undefined> {
+    for (const part of partsOf(change)) {
+      const failed = await call(
+        this.#writes,
+        { type: 'write', id, state: { ...state, ...part } },
+        pauses,
+        Infinity,
+      );
+      if (failed !== undefined) return failed;
+    }
+    return undefined;
+  }
+
+  close(): void {
+    this.#pauses.close();
+  }
+
+  async #write({ type, id, state }: StateMessage<Write>): Promise<Failure | undefined> {
+    const { coordinator } = this.#options;
+    const { stateEpoch, leaderEpoch, startOffset } = state;
+    const answer = await coordinator.ask(
+      type === 'initialize'
+        ? { type, id, stateEpoch, startOffset }
+        : type === 'write'
+          ? { type, id, state, leaderEpoch, change: state }
+          : { type, id },
+    );
+    return answer.ok ? undefined : answer;
+  }
+
+  async #read(message: ReadMessage): Promise<ReadMessage | Failure> {
+    const { type, id } = message;
+    const { coordinator } = this.#options;
+    if (type === 'summary') {
+      const state = coordinator.describe(id);
+      if (isFailure(state)) return state;
+      return state === undefined ? failure('RESOURCE_NOT_FOUND') : { ...message, state };
+    }
+    const answer = await coordinator.ask({ type, id, leaderEpoch: message.state.leaderEpoch });
+    if (!answer.ok) return answer;
+    return 'state' in answer ? { ...message, state: answer.state } : failure('UNKNOWN_SERVER_ERROR');
+  }
+}
+
+function call<Type, Response>(
+  calls: BrokerCalls<StateMessage<Type>, Response>,
+  message: StateMessage<NoInfer<Type>>,
+  pauses: Pauses,
+  timeoutMs: number,
+): Promise<Response | Failure> {
+  const key = shareStateKey(message.id);
+  return pauses.retry({ timeoutMs, ...RETRY }, () => calls.callCoordinator(SHARE_STATE_TOPIC, key, message));
+}

@@ -1,0 +1,236 @@
+// The scheduled records of one `__schedules` partition: what `ScheduleShard` cannot do alone, because it needs the log or other brokers.
+
+import { type ByteBudget, retried } from '@tidemark/async';
+import type { Owner } from '@tidemark/codec';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  type ErrorName,
+  type Failure,
+  type Offset,
+  type ProducerId,
+  type TimestampMs,
+  type TopicId,
+} from '@tidemark/core';
+import { RecordCursor } from '@tidemark/record';
+import { type InternalProducer, type WriteOutcome, readPartition } from '@tidemark/replica';
+import {
+  decodeScheduleRecord,
+  deliveryBatch,
+  ScheduleShard,
+  type Delivery,
+  type Destination,
+  type RecurringRecord,
+  type ScheduleRequest,
+  type ScheduleSettings,
+  type ScheduleTypes,
+  type WaitingRecord,
+} from '@tidemark/schedule';
+import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
+import type { RecurringAdmission } from './recurring-admission.ts';
+
+export interface CoordinatedSchedulesParts {
+  readonly settings: ScheduleSettings;
+  readonly newProducerId: () => Promise<ProducerId | Failure>;
+  readonly producer: Pick<InternalProducer, 'authorizeHeaders' | 'charge' | 'check' | 'validate' | 'write'>;
+  readonly admission: RecurringAdmission;
+  /** Memory for deliveries of all partitions. */
+  readonly budget: Pick<ByteBudget, 'giveBack' | 'take'>;
+}
+
+type Response = ScheduleTypes['reply']['response'];
+type Outcome = 'delivered' | 'gone' | 'restartSequence';
+
+const RETRY = { firstMs: 10, maxMs: 1_000 };
+
+export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
+  readonly #shard: ScheduleShard;
+  readonly #parts: CoordinatedSchedulesParts;
+
+  constructor(options: CoordinatedPartitionOptions, parts: CoordinatedSchedulesParts) {
+    const shard = new ScheduleShard(parts.settings, {
+      onDeliver: (delivery) => {
+        // In a later microtask, because the shard must not be called now.
+        void Promise.resolve(delivery)
+          .then((each) => this.#deliver(each))
+          .catch(options.onFatal);
+      },
+      onRecurringDue: (destination, record) => {
+        void Promise.resolve()
+          .then(() => this.#admit(destination, record))
+          .catch(options.onFatal);
+      },
+    });
+    super(options, shard);
+    this.#shard = shard;
+    this.#parts = parts;
+  }
+
+  /** Undefined while this partition is not served. */
+  get shard(): ScheduleShard | undefined {
+    return this.refusal() === undefined ? this.#shard : undefined;
+  }
+
+  wallMs(): TimestampMs {
+    return this.options.clock.wallMs();
+  }
+
+  /** The key, value and headers of a waiting record, or the error of the read. */
+  async payloadOf({ storedAt }: Pick<WaitingRecord, 'storedAt'>): Promise<Uint8Array | Failure> {
+    const payloads = await this.payloads([storedAt]);
+    return isFailure(payloads) ? payloads : payloads[0]!;
+  }
+
+  /** Why a recurring record is not delivered. Undefined if nothing is known to prevent it. */
+  pauseReason(destination: Destination, record: RecurringRecord): Failure | undefined {
+    return (
+      this.#parts.admission.denial(destination, record) ?? this.#shard.pauseReason(destination, record.name)
+    );
+  }
+
+  /**
+   * Charges the caller for a waiting record that it has the broker write again. Returns THROTTLING_QUOTA_EXCEEDED instead if its quota is used
+   * up.
+   */
+  chargeMove({ topicId }: Destination, { sizeBytes }: WaitingRecord, caller: Owner): Failure | undefined {
+    const { producer } = this.#parts;
+    if (producer.check({ topicId, owner: caller })?.type === 'throttled') {
+      return failure(
+        'THROTTLING_QUOTA_EXCEEDED',
+        `${caller.principal} has exceeded its producer_byte_rate: try again later`,
+      );
+    }
+    producer.charge(caller, sizeBytes);
+    return undefined;
+  }
+
+  /** Removes everything that waits for topics that do not exist any more. */
+  async forget(exists: (topicId: TopicId) => boolean): Promise<void> {
+    for (const destination of this.shard?.destinations ?? []) {
+      if (exists(destination.topicId)) continue;
+      for (let isDone = false; !isDone && this.refusal() === undefined;) {
+        const response = await this.submit({ type: 'forget', destination }).answer;
+        if (!response.ok) return;
+        isDone = 'isDone' in response && response.isDone;
+      }
+    }
+  }
+
+  protected override onActive(): void {
+    if (this.#shard.producerId === undefined) this.#useProducer().catch(this.options.onFatal);
+  }
+
+  async #useProducer(): Promise<void> {
+    const producerId = await this.#retried('a producer ID', () => this.#parts.newProducerId());
+    if (producerId !== undefined) await this.#tell({ type: 'useProducer', producerId });
+  }
+
+  async #admit(destination: Destination, record: RecurringRecord): Promise<void> {
+    const { admission, budget } = this.#parts;
+    let takenBytes = 0;
+    const read = async (): Promise<Uint8Array | Failure> => {
+      if (!(await budget.take(record.sizeBytes))) return failure('NOT_COORDINATOR');
+      takenBytes = record.sizeBytes;
+      return this.payloadOf(record);
+    };
+    const previous = this.#shard.pauseReason(destination, record.name);
+    const pause = await admission
+      .decide(destination, record, read, previous)
+      .finally(() => budget.giveBack(takenBytes));
+    // Not repeated: if the write fails, the record is due again.
+    if (this.state === 'active') await this.submit({ type: 'admit', destination, record, pause }).answer;
+  }
+
+  async #deliver(delivery: Delivery): Promise<void> {
+    const { destination, producerEpoch, baseSequence, records } = delivery;
+    const id = { destination, producerEpoch, baseSequence };
+    const name = partitionName(destination.topicId, destination.partition);
+    const { budget, producer } = this.#parts;
+    // It was stored a little earlier than its records are due.
+    const earlyMs = Math.max(...records.map(({ dueMs }) => dueMs)) - this.wallMs();
+    if (earlyMs > 0) await this.pauses.wait(Math.min(earlyMs, this.#parts.settings.aheadMs));
+    const sizeBytes = records.reduce((sum, each) => sum + each.sizeBytes, 0);
+    const outcome = await this.#retried(`delivering scheduled records to ${name}`, async () => {
+      let takenBytes = 0;
+      const read = async (): Promise<Uint8Array | Failure> => {
+        if (!(await budget.take(sizeBytes))) return failure('NOT_COORDINATOR');
+        takenBytes = sizeBytes;
+        const payloads = await this.payloads(records.map(({ storedAt }) => storedAt));
+        return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
+      };
+      // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
+      // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
+      const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
+      return outcomeOf(await producer.write(write).finally(() => budget.giveBack(takenBytes)));
+    });
+    // `forget` removes the records of a deleted topic.
+    if (outcome === undefined || outcome === 'gone') return;
+    await this.#tell({ type: outcome, ...id });
+  }
+
+  /** Repeats the request until the shard has carried it out, or another coordinator takes over. */
+  async #tell(request: Unnumbered<ScheduleRequest>): Promise<void> {
+    await this.#retried('the progress of scheduled records', async (): Promise<Response> => {
+      return this.refusal() ?? (await this.submit(request).answer);
+    });
+  }
+
+  /** Undefined if this broker has stopped to coordinate the partition. */
+  #retried<T extends object | string | number>(
+    doing: string,
+    attempt: () => Promise<T | Failure>,
+  ): Promise<T | undefined> {
+    return retried(this.pauses, RETRY, attempt, (error) => this.options.onError(error, doing));
+  }
+
+  /** Reads records of this partition, each batch once if the offsets are consecutive. */
+  async payloads(offsets: readonly number[]): Promise<readonly Uint8Array[] | Failure> {
+    const { codecs, partition } = this.options;
+    // The log has checked the batches.
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    const payloads: Uint8Array[] = [];
+    let endOffset = -1;
+    for (const [at, offset] of offsets.entries()) {
+      const isLoaded = at > 0 && offset > offsets[at - 1]! && offset < endOffset;
+      if (!isLoaded) {
+        const read = await readPartition(partition, {
+          ...{ offset: offset as Offset, currentLeaderEpoch: undefined, isolationLevel: undefined },
+          ...{ maxBytes: 1, atLeastOne: true },
+        });
+        if (read.failure !== undefined) return read.failure;
+        const [batch] = read.parts;
+        if (batch === undefined)
+          return failure('OFFSET_NOT_AVAILABLE', `offset ${offset} is not readable yet`);
+        cursor.load(batch, offset);
+        endOffset = read.nextOffset;
+      }
+      while (cursor.next() && cursor.offset < offset) continue;
+      if (cursor.failure !== undefined) return cursor.failure;
+      const key = cursor.key();
+      const record = key === null ? undefined : decodeScheduleRecord(key, cursor.value());
+      if (cursor.offset !== offset || record?.ok !== true || !('payload' in record.record)) {
+        return failure('CORRUPT_MESSAGE', `${this.name} has no scheduled record at offset ${offset}`);
+      }
+      // A copy, because the payload is a small part of its batch, and there can be as many batches as records.
+      payloads.push(record.record.payload.slice());
+    }
+    return payloads;
+  }
+}
+
+/** The outcome of a delivery, or an error after which it is repeated. */
+function outcomeOf(outcome: WriteOutcome): Outcome | Failure {
+  if (outcome.type === 'written') return 'delivered';
+  if (outcome.type === 'throttled') return failure('THROTTLING_QUOTA_EXCEEDED');
+  return (outcome.type === 'rejected' ? outcomes[outcome.error.error] : undefined) ?? outcome.error;
+}
+
+const outcomes: { readonly [E in ErrorName]?: Outcome } = {
+  // These records were delivered, and others after them.
+  DUPLICATE_SEQUENCE_NUMBER: 'delivered',
+  INVALID_PRODUCER_EPOCH: 'restartSequence',
+  OUT_OF_ORDER_SEQUENCE_NUMBER: 'restartSequence',
+  UNKNOWN_TOPIC_ID: 'gone',
+};

@@ -1,0 +1,136 @@
+// Decides during one leadership whether a partition accepts more scheduled records. A record that is acknowledged must be delivered, so this is
+// the only place that rejects one: if `__schedules` cannot be created, or at the limit of the partition or of the user.
+//
+// Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only for the first request, and when
+// that bound reaches the limit. If the coordinator is unavailable, records are accepted up to the limit, and wait in the log.
+
+import { ANONYMOUS } from '@tidemark/config';
+import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
+import type { ValidatedBatch } from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
+import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
+
+/** How long a produce request waits for the coordinator, in ms. */
+const COUNT_TIMEOUT_MS = 500;
+const CREATE_TIMEOUT_MS = 10_000;
+
+/** The number of waiting records to which a setting applies, as of the last count. */
+interface Usage {
+  readonly waiting: number;
+  readonly limit: number;
+  /** Undefined for the limit of the partition. */
+  readonly owner: string | undefined;
+}
+
+export class ScheduleAdmission {
+  readonly #partition: Partition;
+  readonly #options: ScheduleForwarderOptions;
+  /** Number of scheduled records that were appended in this leadership, and how many of them are known to be forwarded. */
+  #appended = 0;
+  #forwarded = 0;
+  /** The last count: `waiting` includes at least the first `forwarded` appended records. */
+  #counted:
+    | { readonly waiting: number; readonly forwarded: number; readonly byOwner?: ReadonlyMap<string, number> }
+    | undefined;
+  /** Why the last count has failed. */
+  #error: Failure | undefined;
+  #counting: Promise<void> | undefined;
+  /** The producers with requests that wait for `#counting`. All producers without an ID share -1. */
+  readonly #delayed = new Set<number>();
+
+  constructor(partition: Partition, options: ScheduleForwarderOptions) {
+    this.#partition = partition;
+    this.#options = options;
+  }
+
+  appended(count: number): void {
+    this.#appended += count;
+  }
+
+  /** Called when `__schedules` has all appended records. */
+  caughtUp(): void {
+    this.#forwarded = this.#appended;
+  }
+
+  /** See `ProducedSchedules.admit`. */
+  admit(
+    first: ValidatedBatch,
+    count: number,
+    mayWait: boolean,
+    owner: string | undefined,
+  ): Failure | Promise<void> | undefined {
+    // Keeps the order of a producer's requests, also of those without scheduled records.
+    if (mayWait && this.#delayed.has(first.producerId)) return this.#counting;
+    // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
+    if (count === 0 || this.#partition.log.isDuplicate(first)) return undefined;
+    const counted = this.#counted;
+    const usage = this.#tightestUsage(owner);
+    // All records since the count may belong to this owner.
+    const bound = counted === undefined ? Infinity : usage.waiting + this.#appended - counted.forwarded;
+    if (bound + count <= usage.limit) return undefined;
+    if (!mayWait) return this.#rejection(count, usage);
+    this.#delayed.add(first.producerId);
+    if (this.#counting === undefined) {
+      this.#counting = this.#count();
+      // The delayed requests resume right after this, before any later request.
+      const done = (): void => {
+        this.#counting = undefined;
+        this.#delayed.clear();
+      };
+      this.#counting.then(done, done);
+    }
+    return this.#counting;
+  }
+
+  /** Clients without authentication share one principal, so only the limit of the partition applies to them. */
+  #tightestUsage(owner: string | undefined): Usage {
+    const { maxWaitingRecords, maxOwnedRecords } = this.#options;
+    const all = { waiting: this.#counted?.waiting ?? 0, limit: maxWaitingRecords, owner: undefined };
+    if (owner === undefined || owner === ANONYMOUS) return all;
+    const waiting = this.#counted?.byOwner?.get(owner) ?? 0;
+    return maxOwnedRecords - waiting < all.limit - all.waiting
+      ? { waiting, limit: maxOwnedRecords, owner }
+      : all;
+  }
+
+  #rejection(count: number, usage: Usage): Failure {
+    const name = partitionName(this.#partition.topic, this.#partition.index);
+    const [counted, error] = [this.#counted, this.#error];
+    if (counted === undefined) {
+      const { error: code, message } = error ?? failure('COORDINATOR_NOT_AVAILABLE');
+      // Producers do not expect the errors of coordinators.
+      const produceError = code === 'POLICY_VIOLATION' ? code : 'NOT_ENOUGH_REPLICAS';
+      return failure(produceError, `scheduled records cannot be stored: ${message}`);
+    }
+    const limit = `schedules.max.records.per.${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;
+    if (error === undefined && usage.waiting + count > usage.limit) {
+      const whose = usage.owner === undefined ? '' : ` of ${usage.owner}`;
+      const message = `${usage.waiting} scheduled records${whose} wait for ${name}, the request has ${count} more, and ${limit}: cancel some, wait for their delivery, or raise the limit`;
+      return failure('POLICY_VIOLATION', message);
+    }
+    const why = error?.message ?? 'some are not in __schedules yet';
+    const message = `${name} may have too many scheduled records for ${count} more, and ${limit}: ${why}. Try again`;
+    return failure('THROTTLING_QUOTA_EXCEEDED', message);
+  }
+
+  async #count(): Promise<void> {
+    const { clock, schedules } = this.#options;
+    this.#error = await schedules.ensureTopic(CREATE_TIMEOUT_MS);
+    if (this.#error !== undefined) return;
+    const forwarded = this.#forwarded;
+    const destination = { topicId: this.#partition.topicId, partition: this.#partition.index };
+    const request = schedules.ask('accept', { destination, sentAtMs: clock.wallMs(), records: [] });
+    const response = await new Promise<Awaited<typeof request>>((resolve, reject) => {
+      const message = `the coordinator has not responded within ${COUNT_TIMEOUT_MS} ms`;
+      const timer = clock.setTimer(COUNT_TIMEOUT_MS, () => resolve(failure('REQUEST_TIMED_OUT', message)));
+      request.finally(() => timer.cancel()).then(resolve, reject);
+    });
+    if (isFailure(response)) {
+      this.#error = response;
+      this.#counted ??= { waiting: 0, forwarded: 0 };
+      return;
+    }
+    const byOwner = new Map(response.ownerCounts?.map(({ owner, count }) => [owner, count]));
+    this.#counted = { waiting: response.waitingCount, forwarded, byOwner };
+  }
+}

@@ -1,0 +1,268 @@
+// The scheduled records that this broker coordinates, in its partitions of `__schedules`.
+
+import { ByteBudget } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  SCHEDULES_TOPIC,
+  type BrokerId,
+  type ErrorName,
+  type Failure,
+  type Offset,
+  type ProducerId,
+} from '@tidemark/core';
+import { checkExpiration, jobHeaders } from '@tidemark/record';
+import type { LeadershipListener } from '@tidemark/replica';
+import {
+  checkOwner,
+  decodePayload,
+  type Destination,
+  type ScheduleShard,
+  type ScheduleTypes,
+  type WaitingRecord,
+} from '@tidemark/schedule';
+import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
+import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
+import { CoordinatedSchedules, type CoordinatedSchedulesParts } from './coordinated-schedules.ts';
+import { RecurringAdmission, type RecurringAdmissionOptions } from './recurring-admission.ts';
+import type { CallAnswer, CallRequest, ScheduleCall } from './schedule-messages.ts';
+
+export interface ScheduleCoordinatorOptions
+  extends
+    CoordinatorOptions,
+    Omit<CoordinatedSchedulesParts, 'admission' | 'budget'>,
+    Pick<RecurringAdmissionOptions, 'onPaused'> {
+  readonly self: BrokerId;
+  /** The metadata image that the local partitions have applied. */
+  readonly image: () => MetadataImage;
+}
+
+type Request = ScheduleTypes['request'];
+type ResponseTo<T extends Request['type']> = Extract<
+  ScheduleTypes['reply'],
+  { readonly type: T }
+>['response'];
+
+const MAX_LISTED = 1_000;
+const MAX_LISTED_BYTES = 4 * 1_024 * 1_024;
+/** Maximum size of the records that are being delivered at a time. After an outage, records of all partitions can be due. */
+const MAX_DELIVERING_BYTES = 8 * 1_024 * 1_024;
+
+/** Selects the partition of `__schedules`. */
+export const scheduleKey = ({ topicId, partition }: Destination): string => partitionName(topicId, partition);
+
+export class ScheduleCoordinator {
+  readonly #options: ScheduleCoordinatorOptions;
+  readonly #coordinator: Coordinator<ScheduleTypes, CoordinatedSchedules>;
+  readonly #budget = new ByteBudget(MAX_DELIVERING_BYTES, Infinity);
+  #cleaning: DeletedTopicCleaner | undefined;
+
+  constructor(options: ScheduleCoordinatorOptions) {
+    this.#options = options;
+    const admission = new RecurringAdmission(options);
+    this.#coordinator = new Coordinator({
+      ...options,
+      topic: SCHEDULES_TOPIC,
+      keyName: 'the schedules of',
+      open: (partition) =>
+        new CoordinatedSchedules(partition, { ...options, admission, budget: this.#budget }),
+    });
+  }
+
+  /** Call this before the replica manager opens its partitions. */
+  follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
+    this.#coordinator.follow(source);
+    this.#cleaning = new DeletedTopicCleaner(
+      this.#options,
+      'removing the scheduled records of deleted topics',
+      async (exists) => {
+        for (const served of this.#coordinator.partitions) await served.forget(exists);
+      },
+    );
+  }
+
+  /** Answers a request about records that this broker coordinates. */
+  async answer<T extends ScheduleCall>(call: T, request: CallRequest<T>): Promise<CallAnswer<T> | Failure> {
+    const found = this.#coordinator.find(scheduleKey(request.destination));
+    if (isFailure(found)) return found;
+    const refused = found.refusal();
+    if (refused !== undefined) return refused;
+    return answers[call](found, request as never);
+  }
+
+  /** A waiting record that this broker coordinates, for observers. */
+  find(destination: Destination, offset: Offset): WaitingRecord | undefined {
+    const found = this.#coordinator.find(scheduleKey(destination));
+    return isFailure(found) ? undefined : found.shard?.find(destination, offset);
+  }
+
+  /** Number of records that wait in the partitions of this broker. */
+  get waitingRecords(): number {
+    return this.#shards.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
+  }
+
+  /** For how long the oldest record has been due, in ms. */
+  get overdueMs(): number {
+    const nowMs = this.#options.clock.wallMs();
+    return Math.max(0, ...this.#shards.map(({ nextDueMs }) => nowMs - nextDueMs));
+  }
+
+  /** Number of paused recurring records in the partitions of this broker, by reason. */
+  get pausedRecurring(): ReadonlyMap<ErrorName, number> {
+    const counts = new Map<ErrorName, number>();
+    for (const served of this.#coordinator.partitions) {
+      for (const destination of served.shard?.destinations ?? []) {
+        for (const record of served.shard!.listRecurring(destination)) {
+          const error = served.pauseReason(destination, record)?.error;
+          if (error !== undefined) counts.set(error, (counts.get(error) ?? 0) + 1);
+        }
+      }
+    }
+    return counts;
+  }
+
+  get #shards(): readonly ScheduleShard[] {
+    return this.#coordinator.partitions.flatMap(({ shard }) => shard ?? []);
+  }
+
+  get status(): CoordinatorStatus {
+    return this.#coordinator.status;
+  }
+
+  /** Answers all waiting requests. */
+  async close(): Promise<void> {
+    this.#coordinator.close();
+    this.#budget.close();
+    await this.#cleaning?.close();
+  }
+}
+
+const answers: {
+  readonly [T in ScheduleCall]: (
+    served: CoordinatedSchedules,
+    request: CallRequest<T>,
+  ) => Promise<CallAnswer<T> | Failure>;
+} = {
+  accept: (served, { destination, sentAtMs, records: requested, owners }) => {
+    // Only the clock of the coordinator decides how long a delay is.
+    const differenceMs = served.wallMs() - sentAtMs;
+    const records = requested.map(({ isDelay, dueMs, ...record }, at) => ({
+      ...record,
+      owner: owners?.[at],
+      dueMs: isDelay ? Math.max(0, dueMs + differenceMs) : dueMs,
+    }));
+    const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
+    return ask<'accept'>(served, { type: 'accept', destination, records }, payloadBytes);
+  },
+  list: (served, { destination, fromOffset, maxCount }) => {
+    const records = served.shard?.list(destination, fromOffset, Math.min(maxCount, MAX_LISTED)) ?? [];
+    return Promise.resolve({ records: records.map(withOffset), owners: records.map(({ owner }) => owner) });
+  },
+  read: async (served, { destination, offset }) => {
+    const waiting = served.shard?.find(destination, offset);
+    if (waiting === undefined) return { isWaiting: false, dueMs: 0, payload: new Uint8Array(0) };
+    const payload = await served.payloadOf(waiting);
+    return isFailure(payload) ? payload : { isWaiting: true, dueMs: waiting.dueMs, payload };
+  },
+  count: ({ shard }, { destination }) =>
+    Promise.resolve({ ...shard!.count(destination), producerId: shard!.producerId ?? (-1 as ProducerId) }),
+  cancel: (served, request) => ask<'cancel'>(served, { type: 'cancel', ...request }),
+  reschedule: async (served, request) => {
+    const waiting = served.shard?.find(request.destination, request.offset);
+    const { destination, offset, requester } = request;
+    // The shard checks the owner, too. Here it keeps other users from having the record read.
+    const denied =
+      waiting &&
+      requester &&
+      (checkOwner(requester, waiting.owner, `scheduled record ${offset}`) ??
+        served.chargeMove(destination, waiting, requester.caller));
+    if (denied !== undefined) return denied;
+    const payload = waiting === undefined ? new Uint8Array(0) : await served.payloadOf(waiting);
+    if (isFailure(payload)) return payload;
+    const expired = waiting && checkExpiration(decodePayload(payload).headers, request.dueMs);
+    if (expired !== undefined) return expired;
+    return ask<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
+  },
+  listRecurring: (served, { destination }) => {
+    const records = served.shard?.listRecurring(destination) ?? [];
+    const owners = records.map(({ owner }) => owner?.principal);
+    const reasons = records.map((record) => served.pauseReason(destination, record));
+    return Promise.resolve({
+      records,
+      owners,
+      pauseReasons: reasons.map((each) => each && `${each.error}: ${each.message}`),
+    });
+  },
+  repeat: async (served, request) => {
+    const { destination, name, payload } = request;
+    const known = served.shard?.listRecurring(destination).find((each) => each.name === name);
+    const stored = known?.sizeBytes === payload.length ? await served.payloadOf(known) : undefined;
+    // A record that cannot be read is replaced.
+    const isSame = stored instanceof Uint8Array && stored.every((byte, at) => byte === payload[at]);
+    const samePayloadAt = isSame ? known?.storedAt : undefined;
+    return ask<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
+  },
+  cancelRecurring: (served, request) =>
+    ask<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
+  listJobs: async (served, { destination, fromOffset }) => {
+    const accepted = await committedPosition(served, destination);
+    const { shard } = served;
+    if (isFailure(accepted) || shard === undefined) return isFailure(accepted) ? accepted : RESIGNED;
+    let sizeBytes = 0;
+    const page = shard
+      .list(destination, fromOffset, MAX_LISTED)
+      .filter((record, at) => (sizeBytes += record.sizeBytes) <= MAX_LISTED_BYTES || at === 0);
+    const records = [...page, ...shard.delivering(destination)];
+    const payloads = await served.payloads(records.map(({ storedAt }) => storedAt));
+    if (isFailure(payloads)) return payloads;
+    const jobs = records.flatMap(({ offset }, at) => {
+      const job = jobHeaders(decodePayload(payloads[at]!).headers);
+      return job === undefined ? [] : [{ ...job, offset: offset as Offset }];
+    });
+    // A record that is missing here may come back if its cancellation is not committed.
+    const confirmed = await committedPosition(served, destination);
+    const nextOffset = (page.length === 0 ? -1 : page.at(-1)!.offset + 1) as Offset;
+    return isFailure(confirmed) ? confirmed : { jobs, nextOffset, accepted };
+  },
+  areWaiting: async (served, { destination, offsets }) => {
+    const accepted = await committedPosition(served, destination);
+    const { shard } = served;
+    if (isFailure(accepted) || shard === undefined) return isFailure(accepted) ? accepted : RESIGNED;
+    const delivering = new Set(shard.delivering(destination).map(({ offset }) => offset));
+    const areWaiting = offsets.map(
+      (offset) => delivering.has(offset) || shard.find(destination, offset) !== undefined,
+    );
+    const confirmed = areWaiting.includes(false) ? await committedPosition(served, destination) : accepted;
+    return isFailure(confirmed) ? confirmed : { areWaiting, accepted };
+  },
+};
+
+const RESIGNED = failure('NOT_COORDINATOR');
+
+/** Resolves with the offset of the last accepted control record when the state of the shard is committed. */
+async function committedPosition(
+  served: CoordinatedSchedules,
+  destination: Destination,
+): Promise<Offset | Failure> {
+  const response = await ask<'accept'>(served, { type: 'accept', destination, records: [] });
+  return response.ok ? response.accepted.offset : response;
+}
+
+async function ask<T extends Request['type']>(
+  served: CoordinatedSchedules,
+  request: Unnumbered<Extract<Request, { readonly type: T }>>,
+  payloadBytes = 0,
+): Promise<ResponseTo<T>> {
+  const asked = request as unknown as Unnumbered<Request>;
+  return (await served.ask(asked, payloadBytes).answer) as ResponseTo<T>;
+}
+
+const withOffset = ({ offset, dueMs, sizeBytes }: WaitingRecord): CallAnswer<'list'>['records'][number] => ({
+  offset: offset as never,
+  dueMs,
+  sizeBytes,
+});

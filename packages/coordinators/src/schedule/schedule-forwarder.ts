@@ -1,0 +1,117 @@
+// Sends the scheduled records of led partitions to `__schedules`.
+//
+// Contract: a record is sent when it is committed and its transaction, if any, has not been aborted. A new leader continues after the last record
+// that was accepted. Until then, every replica keeps the record. Partitions without scheduled records cost nothing.
+
+import {
+  failure,
+  isInternalTopic,
+  partitionName,
+  type Clock,
+  type Failure,
+  type Offset,
+} from '@tidemark/core';
+import type { Codecs, ValidatedBatch } from '@tidemark/record';
+import type {
+  LeadershipListener,
+  Partition,
+  ProducedSchedules,
+  RetentionHolder,
+  AppendedRange,
+} from '@tidemark/replica';
+import { ForwardedPartition } from './forwarded-partition.ts';
+import type { Schedules } from './schedules.ts';
+
+export interface ScheduleForwarderOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  /** `schedules.max.records.per.partition` */
+  readonly maxWaitingRecords: number;
+  /** `schedules.max.records.per.user` */
+  readonly maxOwnedRecords: number;
+  readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
+  /** Called when an error is retried, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export class ScheduleForwarder implements LeadershipListener, ProducedSchedules, RetentionHolder {
+  readonly name = 'scheduled records that are not in __schedules yet';
+  readonly #options: ScheduleForwarderOptions;
+  readonly #led = new Map<Partition, ForwardedPartition>();
+  #isClosed = false;
+
+  constructor(options: ScheduleForwarderOptions) {
+    this.#options = options;
+  }
+
+  began(partition: Partition): void {
+    const { logStartOffset, logEndOffset } = partition.log;
+    if (this.neededFrom(partition, logStartOffset) === Infinity) return;
+    this.#open(partition)?.wake({ baseOffset: logStartOffset, endOffset: logEndOffset }, -Infinity);
+  }
+
+  ended(partition: Partition): void {
+    this.#led.get(partition)?.close();
+    this.#led.delete(partition);
+  }
+
+  neededFrom(partition: Partition, from: Offset): number {
+    if (isInternalTopic(partition.topic)) return Infinity;
+    const acceptedEnd = this.#led.get(partition)?.acceptedEnd ?? 0;
+    return partition.log.scheduledFrom(Math.max(from, acceptedEnd) as Offset) ?? Infinity;
+  }
+
+  admit(
+    partition: Partition,
+    first: ValidatedBatch,
+    count: number,
+    mayWait: boolean,
+    owner: string | undefined,
+  ): Failure | Promise<void> | undefined {
+    const forwarded = count === 0 ? this.#led.get(partition) : this.#open(partition);
+    return forwarded?.admission.admit(first, count, mayWait, owner);
+  }
+
+  appended(partition: Partition, range: AppendedRange, count: number): void {
+    const forwarded = this.#open(partition);
+    forwarded?.admission.appended(count);
+    forwarded?.wake(range, this.#options.clock.monotonicMs());
+  }
+
+  /** The caller must have checked leadership in the same turn. */
+  #open(partition: Partition): ForwardedPartition | undefined {
+    if (this.#isClosed) return undefined;
+    let forwarded = this.#led.get(partition);
+    if (forwarded === undefined) {
+      forwarded = new ForwardedPartition(partition, this.#options);
+      this.#led.set(partition, forwarded);
+    }
+    return forwarded;
+  }
+
+  /**
+   * Resolves with undefined when `__schedules` has accepted all records below `endOffset`, or with OFFSET_NOT_AVAILABLE after about
+   * `timeoutMs`.
+   */
+  async accepted(partition: Partition, endOffset: Offset, timeoutMs: number): Promise<Failure | undefined> {
+    const forwarded = this.#led.get(partition);
+    const isAccepted = await forwarded?.accepted(Math.min(endOffset, partition.log.logEndOffset), timeoutMs);
+    if (forwarded === undefined || isAccepted !== false) return undefined;
+    const name = partitionName(partition.topic, partition.index);
+    const message = `scheduled records of ${name} below offset ${endOffset} are not in __schedules yet: ${forwarded.delay}`;
+    return failure('OFFSET_NOT_AVAILABLE', message);
+  }
+
+  /** Number of led partitions with records that `__schedules` has not accepted yet. */
+  get waitingPartitions(): number {
+    return [...this.#led.values()].filter(({ isRunning }) => isRunning).length;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const forwarded of this.#led.values()) forwarded.close();
+    this.#led.clear();
+  }
+}

@@ -1,0 +1,168 @@
+// Requests to the coordinators of `__schedules`, from any broker.
+
+import {
+  byteString,
+  flag,
+  integer,
+  listOf,
+  MalformedRecord,
+  optional,
+  ownerCodec,
+  struct,
+  text,
+  trailing,
+  uuid,
+  type FieldCodec,
+  type TypeOf,
+} from '@tidemark/codec';
+import type { LeaderEpoch, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId } from '@tidemark/core';
+import type { Destination, Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
+
+/** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
+export interface SentRecord extends Omit<ScheduledRecord, 'owner'> {
+  readonly isDelay: boolean;
+}
+
+const MAX_INT32 = 2 ** 31 - 1;
+
+const destination = struct<Destination>({
+  topicId: uuid<TopicId>(),
+  partition: integer<PartitionIndex>(MAX_INT32),
+});
+const offset = integer<Offset>(Number.MAX_SAFE_INTEGER - 1, -1);
+const source = struct<SourcePosition>({ offset, leaderEpoch: integer<LeaderEpoch>(MAX_INT32, -1) });
+const timestamp = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
+const count = integer<number>(MAX_INT32);
+/** The last field of a message. The first version ignores it, and does not send it: its coordinators enforce the limit themselves. */
+const laterCount: FieldCodec<number> = {
+  ...count,
+  read: (reader) => (reader.left === 0 ? 0 : count.read(reader)),
+};
+/** A waiting record without its content. */
+const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
+const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
+const requester = trailing(struct<Requester>({ caller: ownerCodec, mayDelete: flag }));
+/** The principal for each of the `records` of the message. */
+const owners = trailing(listOf(optional(text)));
+
+/** What each request and its answer contain. */
+const codecs = {
+  /** Without records, it returns the last accepted position. `sentAtMs`: the wall clock of the sender. */
+  accept: {
+    request: struct({
+      destination,
+      sentAtMs: timestamp,
+      records: listOf(
+        struct<SentRecord>({ offset, source, isDelay: flag, dueMs: timestamp, payload: byteString }),
+      ),
+      owners,
+    }),
+    answer: struct({
+      accepted: source,
+      waitingCount: laterCount,
+      ownerCounts: trailing(listOf(struct({ owner: text, count }))),
+    }),
+  },
+  list: {
+    request: struct({ destination, fromOffset: offset, maxCount: count }),
+    answer: struct({ records: listOf(waiting), owners }),
+  },
+  /** The content of a waiting record. */
+  read: {
+    request: struct({ destination, offset }),
+    answer: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
+  },
+  /** See `ScheduleShard.count`. Only with the format `jobStates`. */
+  count: {
+    request: struct({ destination }),
+    answer: struct({
+      count,
+      producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER - 1, -1),
+      producerEpoch: count,
+      sequence: count,
+    }),
+  },
+  cancel: { request: struct({ destination, offset, requester }), answer: struct({ result: text }) },
+  reschedule: {
+    request: struct({ destination, offset, dueMs: timestamp, requester }),
+    answer: struct({ result: text }),
+  },
+  listRecurring: {
+    request: struct({ destination }),
+    answer: struct({ records: listOf(recurring), owners, pauseReasons: trailing(listOf(optional(text))) }),
+  },
+  repeat: {
+    request: struct({
+      destination,
+      name: text,
+      expression: text,
+      timeZone: text,
+      payload: byteString,
+      requester,
+      owner: trailing(ownerCodec),
+    }),
+    answer: struct({ dueMs: timestamp }),
+  },
+  cancelRecurring: {
+    request: struct({ destination, name: text, requester }),
+    answer: struct({ result: text }),
+  },
+  /**
+   * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page. `accepted`: the offset of the last
+   * control record that was accepted before. Only with the format `jobIds`, like the next one.
+   */
+  listJobs: {
+    request: struct({ destination, fromOffset: offset }),
+    answer: struct({
+      jobs: listOf(struct({ offset, id: text, owner: text })),
+      nextOffset: offset,
+      accepted: offset,
+    }),
+  },
+  /** Whether each record waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
+  areWaiting: {
+    request: struct({ destination, offsets: listOf(offset) }),
+    answer: struct({ areWaiting: listOf(flag), accepted: offset }),
+  },
+} as const;
+
+type Codecs = typeof codecs;
+export type ScheduleCall = keyof Codecs;
+export type CallRequest<T extends ScheduleCall> = TypeOf<Codecs[T]['request']>;
+export type CallAnswer<T extends ScheduleCall> = TypeOf<Codecs[T]['answer']>;
+
+/** The position in this list is the number of a request, so the order never changes. */
+const calls: readonly ScheduleCall[] = [
+  'accept',
+  'list',
+  'read',
+  'cancel',
+  'reschedule',
+  'listRecurring',
+  'repeat',
+  'cancelRecurring',
+  'count',
+  'listJobs',
+  'areWaiting',
+];
+
+/** A request with its type. */
+export interface CallMessage {
+  readonly call: ScheduleCall;
+  readonly request: CallRequest<ScheduleCall>;
+}
+
+export const callCodec: FieldCodec<CallMessage> = {
+  write: (writer, { call, request }) => {
+    writer.byte(calls.indexOf(call));
+    (codecs[call].request as FieldCodec<CallMessage['request']>).write(writer, request);
+  },
+  read: (reader) => {
+    const call = calls[reader.byte()];
+    if (call === undefined) throw new MalformedRecord('has an unknown type');
+    return { call, request: codecs[call].request.read(reader) };
+  },
+};
+
+export const responseCodec = ({ call }: CallMessage) =>
+  codecs[call].answer as FieldCodec<CallAnswer<ScheduleCall>>;

@@ -1,0 +1,77 @@
+// Requests about scheduled records to their coordinators, from any broker.
+
+import { Pauses } from '@tidemark/async';
+import { isFailure, SCHEDULES_TOPIC, type Failure } from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, RETRIABLE_AT_COORDINATOR, type BrokerCalls, type CallContext } from '@tidemark/replica';
+import { scheduleKey, type ScheduleCoordinator } from './schedule-coordinator.ts';
+import {
+  callCodec,
+  responseCodec,
+  type CallAnswer,
+  type CallMessage,
+  type CallRequest,
+  type ScheduleCall,
+} from './schedule-messages.ts';
+
+export interface SchedulesOptions extends CallContext {
+  readonly coordinator: Pick<ScheduleCoordinator, 'answer'>;
+  /** Creates `__schedules` if it does not exist. */
+  readonly ensureTopic: (timeoutMs: number) => Promise<unknown>;
+}
+
+const TIMEOUT_MS = 10_000;
+const RETRY = { firstMs: 100, maxMs: 100, errors: RETRIABLE_AT_COORDINATOR };
+
+export class Schedules {
+  readonly #options: SchedulesOptions;
+  readonly #calls: BrokerCalls<CallMessage, CallAnswer<ScheduleCall>>;
+  readonly #pauses: Pauses;
+
+  constructor(options: SchedulesOptions) {
+    this.#options = options;
+    this.#pauses = new Pauses(options.clock);
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.schedules,
+      timeoutMs: TIMEOUT_MS,
+      request: callCodec,
+      response: responseCodec,
+      handle: ({ call, request }) => options.coordinator.answer(call, request),
+    });
+  }
+
+  /** Whether a record was ever scheduled. */
+  get isUsed(): boolean {
+    return this.#options.image().topicByName(SCHEDULES_TOPIC) !== undefined;
+  }
+
+  /** Like `ask`, but retries until the coordinator has answered, or for about `timeoutMs`. Every request can be repeated. */
+  askWithin<T extends ScheduleCall>(
+    call: T,
+    request: CallRequest<T>,
+    timeoutMs: number,
+  ): Promise<CallAnswer<T> | Failure> {
+    return this.#pauses.retry({ ...RETRY, timeoutMs }, () => this.ask(call, request));
+  }
+
+  close(): void {
+    this.#pauses.close();
+  }
+
+  /** Creates `__schedules` if it does not exist. POLICY_VIOLATION: the controller has rejected it. */
+  async ensureTopic(timeoutMs: number): Promise<Failure | undefined> {
+    const created = await this.#options.ensureTopic(timeoutMs);
+    return isFailure(created) ? created : undefined;
+  }
+
+  /** Creates `__schedules` if it does not exist. Does not retry. */
+  async ask<T extends ScheduleCall>(call: T, request: CallRequest<T>): Promise<CallAnswer<T> | Failure> {
+    if (!this.isUsed) {
+      const failed = await this.#options.ensureTopic(TIMEOUT_MS);
+      if (isFailure(failed)) return failed;
+    }
+    const key = scheduleKey(request.destination);
+    const response = await this.#calls.callCoordinator(SCHEDULES_TOPIC, key, { call, request });
+    return response as CallAnswer<T> | Failure;
+  }
+}

@@ -1,0 +1,143 @@
+// Adds partitions to transactions at their coordinator, on any broker, before records or offsets are written to them (KIP-890).
+//
+// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Errors that pass are retried until then. The number
+// of waiting calls is limited; further ones fail with a retriable error.
+
+import { Pauses } from '@tidemark/async';
+import { flag, integer, struct, text } from '@tidemark/codec';
+import {
+  failure,
+  TRANSACTIONS_TOPIC,
+  type ErrorName,
+  type Failure,
+  type PartitionIndex,
+  type ProducerEpoch,
+  type ProducerId,
+} from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import {
+  batchedCalls,
+  RETRIABLE_AT_COORDINATOR,
+  type BrokerCalls,
+  type CallContext,
+  type TransactionGate,
+  type TransactionJoin,
+} from '@tidemark/replica';
+import type { TransactionalId } from '@tidemark/transaction';
+import type { TransactionCoordinator } from './transaction-coordinator.ts';
+
+export interface CoordinatorGateOptions extends CallContext {
+  /** The coordinator on this broker. */
+  readonly coordinator: Pick<TransactionCoordinator, 'ask'>;
+}
+
+/** A partition that is to be added to a transaction, or verified to be part of it. */
+export interface JoinRequest {
+  readonly transactionalId: string;
+  readonly producerId: ProducerId;
+  readonly producerEpoch: ProducerEpoch;
+  readonly topic: string;
+  readonly partition: PartitionIndex;
+  /** False: the client has added the partition itself, and the coordinator only verifies that. */
+  readonly isAdded: boolean;
+}
+
+const MAX_INT32 = 2 ** 31 - 1;
+/** Each call keeps less than 1 KiB, apart from the batch that waits for it. */
+const MAX_WAITING = 10_000;
+const TIMEOUT_MS = 5_000;
+/** Errors after which the coordinator may accept the same request soon. */
+const RETRIABLE: ReadonlySet<ErrorName> = new Set([...RETRIABLE_AT_COORDINATOR, 'CONCURRENT_TRANSACTIONS']);
+/** Most producers begin their next transaction while the markers of the previous one are being written, which takes a few milliseconds. */
+const RETRY = { firstMs: 2, maxMs: 20, timeoutMs: 500, errors: RETRIABLE };
+
+const codec = struct<JoinRequest>({
+  transactionalId: text,
+  producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER),
+  producerEpoch: integer<ProducerEpoch>(2 ** 15 - 1),
+  topic: text,
+  partition: integer<PartitionIndex>(MAX_INT32),
+  isAdded: flag,
+});
+
+export class CoordinatorGate implements TransactionGate {
+  readonly #options: CoordinatorGateOptions;
+  readonly #calls: BrokerCalls<JoinRequest, undefined>;
+  readonly #pauses: Pauses;
+  #waiting = 0;
+
+  constructor(options: CoordinatorGateOptions) {
+    this.#options = options;
+    this.#pauses = new Pauses(options.clock);
+    this.#calls = batchedCalls(options, {
+      kind: requestKinds.transactionJoins,
+      timeoutMs: TIMEOUT_MS,
+      request: codec,
+      handle: (batch) => this.#handle(batch),
+    });
+  }
+
+  /** For Produce requests, with the errors that producers expect there. */
+  async join({ partition, supportsJoin, ...producer }: TransactionJoin): Promise<Failure | undefined> {
+    const { topic, partition: index } = partition;
+    const failed = await this.request({ ...producer, topic, partition: index, isAdded: supportsJoin });
+    if (failed === undefined) return undefined;
+    if (failed.error === 'PRODUCER_FENCED') return failure('INVALID_PRODUCER_EPOCH', failed.message);
+    // Nothing was written, and every client tries again.
+    return RETRIABLE.has(failed.error) ? failure('NOT_ENOUGH_REPLICAS', failed.message) : failed;
+  }
+
+  /** Resolves with undefined when the coordinator has persisted that the partition belongs to the transaction. */
+  async request(request: JoinRequest): Promise<Failure | undefined> {
+    // No producer has such an ID, and the message to the coordinator could not contain it.
+    if (!isProducer(request)) return failure('INVALID_PRODUCER_ID_MAPPING');
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${this.#waiting} partitions are waiting for transaction coordinators: try again later`;
+      return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
+    }
+    this.#waiting += 1;
+    try {
+      return await this.#pauses.retry(RETRY, () =>
+        this.#calls.callCoordinator(TRANSACTIONS_TOPIC, request.transactionalId, request),
+      );
+    } finally {
+      this.#waiting -= 1;
+    }
+  }
+
+  close(): void {
+    this.#pauses.close();
+  }
+
+  /** Partitions that are added to the same transaction share one record. */
+  async #handle(batch: readonly JoinRequest[]): Promise<readonly (Failure | undefined)[]> {
+    const added = new Map<string, JoinRequest[]>();
+    const answers = new Map<JoinRequest, Promise<Failure | undefined>>();
+    for (const each of batch) {
+      const name = `${each.producerId} ${each.producerEpoch} ${each.transactionalId}`;
+      if (!each.isAdded) answers.set(each, this.#ask('verifyPartitions', [each]));
+      else if (added.has(name)) added.get(name)!.push(each);
+      else added.set(name, [each]);
+    }
+    for (const together of added.values()) {
+      const answer = this.#ask('addPartitions', together);
+      for (const each of together) answers.set(each, answer);
+    }
+    return Promise.all(batch.map((each) => answers.get(each)!));
+  }
+
+  async #ask(
+    type: 'addPartitions' | 'verifyPartitions',
+    partitions: readonly JoinRequest[],
+  ): Promise<Failure | undefined> {
+    const { transactionalId, producerId, producerEpoch } = partitions[0]!;
+    const answer = await this.#options.coordinator.ask<'addPartitions' | 'verifyPartitions'>({
+      ...{ type, producerId, producerEpoch, partitions, clientVersion: 2 },
+      transactionalId: transactionalId as TransactionalId,
+    }).answer;
+    return answer.ok ? undefined : answer;
+  }
+}
+
+const isProducer = ({ producerId, producerEpoch }: JoinRequest): boolean =>
+  Number.isSafeInteger(producerId) && producerId >= 0 && producerEpoch >= 0 && producerEpoch < 2 ** 15;

@@ -1,0 +1,129 @@
+// The transactions that this broker coordinates, in its partitions of `__transaction_state`.
+
+import { PeriodicTask } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, isFailure, TRANSACTIONS_TOPIC, type BrokerId, type Failure } from '@tidemark/core';
+import type { LeadershipListener } from '@tidemark/replica';
+import type {
+  ListedTransaction,
+  Producer,
+  Transaction,
+  TransactionalId,
+  TransactionReply,
+  TransactionRequest,
+  TransactionSettings,
+  TransactionTypes,
+} from '@tidemark/transaction';
+import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
+import { answered, type Asking } from '../coordinator/parked-requests.ts';
+import { CoordinatedTransactions, type CoordinatedTransactionsParts } from './coordinated-transactions.ts';
+
+export interface TransactionCoordinatorOptions extends CoordinatorOptions, CoordinatedTransactionsParts {
+  readonly self: BrokerId;
+  readonly settings: TransactionSettings;
+  /** `transaction.remove.expired.transaction.cleanup.interval.ms` */
+  readonly expirationCheckMs: number;
+  /** The metadata image that the local partitions have applied. */
+  readonly image: () => MetadataImage;
+}
+
+type Type = TransactionReply['type'];
+export type TransactionResponseOf<T extends Type> = Extract<
+  TransactionReply,
+  { readonly type: T }
+>['response'];
+type RequestOf<T extends Type> = Unnumbered<Extract<TransactionRequest, { readonly type: T }>>;
+
+export class TransactionCoordinator {
+  readonly #options: TransactionCoordinatorOptions;
+  readonly #coordinator: Coordinator<TransactionTypes, CoordinatedTransactions>;
+  #expiry: PeriodicTask | undefined;
+  #givenUpCount = 0;
+
+  constructor(options: TransactionCoordinatorOptions) {
+    this.#options = options;
+    const parts: CoordinatedTransactionsParts = {
+      ...options,
+      onGivenUp: (prepared) => {
+        this.#givenUpCount++;
+        options.onGivenUp(prepared);
+      },
+    };
+    this.#coordinator = new Coordinator({
+      ...options,
+      topic: TRANSACTIONS_TOPIC,
+      keyName: 'transactional ID',
+      open: (partition) => new CoordinatedTransactions(partition, parts),
+    });
+  }
+
+  /** Call this before the replica manager opens its partitions. */
+  follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
+    const { clock, expirationCheckMs, onError } = this.#options;
+    this.#coordinator.follow(source);
+    this.#expiry = new PeriodicTask(
+      clock,
+      expirationCheckMs,
+      async () => {
+        for (const served of this.#coordinator.partitions) await served.expire();
+      },
+      (cause) => onError(cause, 'removing expired transactional IDs'),
+    );
+  }
+
+  /** Sends a request to the coordinator of the transactional ID, if it is this broker. */
+  ask<T extends Type>(request: RequestOf<T>): Asking<TransactionResponseOf<T>> {
+    const asked = request as unknown as Unnumbered<TransactionRequest>;
+    const found = this.#coordinator.find(asked.transactionalId);
+    return (isFailure(found) ? answered(found) : found.ask(asked)) as Asking<TransactionResponseOf<T>>;
+  }
+
+  describe(
+    transactionalId: TransactionalId,
+  ): { readonly ok: true; readonly transaction: Transaction } | Failure {
+    const found = this.#coordinator.find(transactionalId);
+    return isFailure(found) ? found : found.describe(transactionalId);
+  }
+
+  /** All transactional IDs that this broker coordinates, as far as they are loaded. `failure` is set if some are missing. */
+  list(): { readonly transactions: readonly ListedTransaction[]; readonly failure: Failure | undefined } {
+    const listed = this.#coordinator.partitions.map((served) => served.list());
+    const transactions = listed.flatMap((each) => (each.ok ? [...each.transactions] : []));
+    return { transactions, failure: listed.find(isFailure) };
+  }
+
+  /** Returns up to `maxCount` prepared transactions whose outcome a live producer should find out now. */
+  askOutcomes(
+    maxCount: number,
+    isMeant: (transactionalId: TransactionalId) => boolean,
+  ): readonly ListedTransaction[] {
+    const asked: ListedTransaction[] = [];
+    for (const served of this.#coordinator.partitions) {
+      if (asked.length < maxCount) asked.push(...served.askOutcomes(maxCount - asked.length, isMeant));
+    }
+    return asked;
+  }
+
+  /** Number of prepared transactions that this broker has aborted because of their age. */
+  get givenUpCount(): number {
+    return this.#givenUpCount;
+  }
+
+  /** See `CoordinatedTransactions.release`. `index` is a partition of `__transaction_state`. */
+  async release(index: number, producer: Producer): Promise<Failure | undefined> {
+    const served = this.#coordinator.served(index);
+    return served === undefined ? failure('NOT_COORDINATOR') : served.release(producer);
+  }
+
+  get status(): CoordinatorStatus {
+    return this.#coordinator.status;
+  }
+
+  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  async close(): Promise<void> {
+    this.#coordinator.close();
+    await this.#expiry?.close();
+  }
+}

@@ -1,0 +1,36 @@
+import { expect } from 'chai';
+import { ShareMembers } from '@tidemark/coordinators';
+import { failure, OFFSETS_TOPIC, type Failure } from '@tidemark/core';
+import { ManualClock } from '../../async/test/manual-clock.ts';
+import { SELF } from '../../replica/test/replica-node.ts';
+
+describe('the check whether a client is a member of its share group', () => {
+  it('asks the coordinator every few seconds, and trusts known members while it is away', async () => {
+    const clock = new ManualClock();
+    let answer: Failure | undefined;
+    let asked = 0;
+    const topic = { partitions: [{ leader: SELF }] };
+    const members = new ShareMembers({
+      ...{ self: SELF, clock, requests: { call: () => Promise.reject(new Error()), serve: () => undefined } },
+      image: () => ({ topicByName: (name: string) => (name === OFFSETS_TOPIC ? topic : undefined) }) as never,
+      check: () => {
+        asked += 1;
+        return answer;
+      },
+    });
+    const check = async (memberId: string): Promise<string> =>
+      (await members.check('workers', memberId))?.error ?? 'ok';
+    expect(await check('a')).equal('ok');
+    expect(await check('a')).equal('ok');
+    expect(asked).equal(1);
+    clock.stall(5_000);
+    // The broker is still starting. Clients do not retry this error.
+    answer = failure('UNSUPPORTED_VERSION');
+    expect(await check('a')).equal('ok');
+    expect(await check('b')).equal('COORDINATOR_NOT_AVAILABLE');
+    answer = failure('UNKNOWN_MEMBER_ID');
+    expect(await check('a')).equal('UNKNOWN_MEMBER_ID');
+    answer = failure('COORDINATOR_NOT_AVAILABLE');
+    expect(await check('a')).equal('COORDINATOR_NOT_AVAILABLE');
+  });
+});

@@ -1,0 +1,152 @@
+// Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token results from a SCRAM exchange
+// with the broker. If the broker rejects the token, because it has expired or the broker was restarted, the affected calls fail with
+// UNAVAILABLE. They were not executed and can be retried. The next call requests a new token.
+
+import { InterceptingCall, ListenerBuilder, Metadata, status, type Interceptor } from '@grpc/grpc-js';
+import { TidemarkError, type ScramMechanism } from '@tidemark/core';
+import { ScramClient, ScramError } from '@tidemark/net';
+import { authService } from '../definitions.ts';
+import type { CallDefinition } from './call-definition.ts';
+import { throwFromDetail } from './status-error.ts';
+
+export const CLIENT_ID_HEADER = 'tidemark-client-id';
+const AUTH_PREFIX = '/tidemark.v1.AuthService/';
+/** A token is renewed when this fraction of its lifetime is left, so that it does not expire during a call. */
+const RENEW_AT = 0.2;
+
+export interface ScramLogin {
+  readonly mechanism: ScramMechanism;
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface ChannelIdentityOptions {
+  readonly clientId?: string | undefined;
+  readonly login?: ScramLogin | undefined;
+  readonly monotonicMs: () => number;
+  readonly unary: <Request, Response>(
+    method: CallDefinition<Request, Response>,
+    request: Request,
+  ) => Promise<Response>;
+}
+
+interface Token {
+  readonly text: string;
+  readonly renewAtMs: number;
+}
+
+export class ChannelIdentity {
+  readonly #options: ChannelIdentityOptions;
+  #token: Token | undefined;
+  #pending: Promise<Token> | undefined;
+
+  constructor(options: ChannelIdentityOptions) {
+    this.#options = options;
+  }
+
+  /** Interceptors for a grpc-js client. */
+  get interceptors(): Interceptor[] {
+    return [
+      (options, nextCall) => {
+        const isLogin = options.method_definition.path.startsWith(AUTH_PREFIX);
+        return this.#options.login === undefined || isLogin
+          ? this.#named(nextCall(options))
+          : this.#authenticated(nextCall(options));
+      },
+    ];
+  }
+
+  #named(call: ConstructorParameters<typeof InterceptingCall>[0]): InterceptingCall {
+    return new InterceptingCall(call, {
+      start: (metadata, listener, next) => {
+        this.#addName(metadata);
+        next(metadata, listener);
+      },
+    });
+  }
+
+  #addName(metadata: Metadata): void {
+    const { clientId } = this.#options;
+    // gRPC metadata may only contain printable ASCII.
+    if (clientId !== undefined && clientId !== '')
+      metadata.set(CLIENT_ID_HEADER, encodeURIComponent(clientId));
+  }
+
+  #authenticated(call: ConstructorParameters<typeof InterceptingCall>[0]): InterceptingCall {
+    let state: 'waiting' | 'started' | 'over' = 'waiting';
+    let end: (code: status, details: string) => void = () => undefined;
+    return new InterceptingCall(call, {
+      start: (metadata, listener, next) => {
+        // A call that has not been started has no lower layer that could report its end.
+        end = (code, details) => {
+          if (state !== 'waiting') return;
+          state = 'over';
+          listener.onReceiveStatus({ code, details, metadata: new Metadata() });
+        };
+        this.#current().then(
+          (token) => {
+            if (state !== 'waiting') return;
+            state = 'started';
+            this.#addName(metadata);
+            metadata.set('authorization', `Bearer ${token.text}`);
+            next(metadata, this.#listener(token));
+          },
+          (thrown: unknown) => end(...statusOf(thrown)),
+        );
+      },
+      cancel: (next) => {
+        end(status.CANCELLED, 'cancelled');
+        next();
+      },
+    });
+  }
+
+  #listener(token: Token) {
+    return new ListenerBuilder()
+      .withOnReceiveStatus((received, next) => {
+        if (received.code !== status.UNAUTHENTICATED) {
+          next(received);
+          return;
+        }
+        if (this.#token === token) this.#token = undefined;
+        next({ ...received, code: status.UNAVAILABLE });
+      })
+      .build();
+  }
+
+  #current(): Promise<Token> {
+    const token = this.#token;
+    if (token !== undefined && this.#options.monotonicMs() < token.renewAtMs) return Promise.resolve(token);
+    this.#pending ??= this.#login().finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
+  }
+
+  async #login(): Promise<Token> {
+    const { login, unary, monotonicMs } = this.#options;
+    const { mechanism, user, password } = login!;
+    const client = new ScramClient(mechanism, user, password);
+    const startedMs = monotonicMs();
+    const begun = await unary(authService.StartAuthentication, { mechanism, clientFirst: client.first });
+    throwFromDetail(begun.error);
+    const clientFinal = await client.final(begun.serverFirst);
+    const done = await unary(authService.FinishAuthentication, { exchangeId: begun.exchangeId, clientFinal });
+    throwFromDetail(done.error);
+    // A server that does not know the credential is not part of the cluster, even if it has accepted the client.
+    if (!client.isServer(done.serverFinal))
+      throw new ScramError('the server could not prove that it knows the password');
+    const lifetimeMs = done.sessionLifetimeMs;
+    const renewAtMs = lifetimeMs === 0 ? Infinity : startedMs + lifetimeMs * (1 - RENEW_AT);
+    this.#token = { text: done.token, renewAtMs };
+    return this.#token;
+  }
+}
+
+function statusOf(thrown: unknown): [code: status, details: string] {
+  if (thrown instanceof TidemarkError) {
+    return [thrown.retriable ? status.UNAVAILABLE : status.UNAUTHENTICATED, thrown.message];
+  }
+  if (thrown instanceof ScramError) return [status.UNAUTHENTICATED, thrown.message];
+  return [status.UNKNOWN, thrown instanceof Error ? thrown.message : String(thrown)];
+}

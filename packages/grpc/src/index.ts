@@ -1,0 +1,5 @@
+export * from './definitions.ts';
+export * from './client/index.ts';
+export * from './server/index.ts';
+export type { ServerReflectionResponseOutput } from './generated/grpc/reflection/v1/ServerReflectionResponse.ts';
+export type { ServerReflectionRequest } from './generated/grpc/reflection/v1/ServerReflectionRequest.ts';

@@ -1,0 +1,110 @@
+// Serves gRPC calls on connections that were accepted elsewhere, with the limits that grpc-js leaves open: by default, it has none for session
+// memory and concurrent streams, keeps idle connections forever, and does not detect lost peers.
+
+import type { Socket } from 'node:net';
+import {
+  Server,
+  ServerCredentials,
+  type ConnectionInjector,
+  type ServiceDefinition,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
+import { peerName } from '../grpc-internals/server-call.ts';
+import { messageDeadline } from './message-deadline.ts';
+import { pooledResponses } from './pooled-responses.ts';
+import { receivedCalls } from './received-calls.ts';
+
+export interface CallLimits {
+  /**
+   * Maximum size of a message in bytes (`socket.request.max.bytes`). Calls with a larger one fail with RESOURCE_EXHAUSTED before the
+   * message is read.
+   */
+  readonly maxRequestBytes: number;
+  /** Time limit in ms for the start of HTTP/2 on a connection, and for the complete request of a unary call. */
+  readonly beginTimeoutMs: number;
+  /** Maximum number of concurrent calls on one connection, sent to the client in SETTINGS. HTTP/2 rejects further ones. */
+  readonly maxStreamsPerConnection: number;
+  /** Maximum memory of one HTTP/2 session in MB, as measured by Node. Above it, new streams are rejected. */
+  readonly maxSessionMemoryMb: number;
+  /** Connections without calls are closed after this time, in ms (`connections.max.idle.ms`). */
+  readonly maxIdleMs: number;
+  /** Time without data until the peer is pinged, in ms. It must respond within `keepaliveTimeoutMs`. */
+  readonly keepaliveMs: number;
+  readonly keepaliveTimeoutMs: number;
+}
+
+/** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
+const PREFACE_BYTES = 24;
+
+export type ServiceRegistration = readonly [ServiceDefinition, UntypedServiceImplementation];
+
+export class CallServer {
+  readonly #limits: CallLimits;
+  readonly #server: Server;
+  readonly #injector: ConnectionInjector;
+  /** By the peer's `address:port`, which is how grpc-js identifies the peer of a call. */
+  readonly #connections = new Map<string, PeerConnection>();
+
+  /** `received` is the memory for incoming requests, which servers can share. */
+  constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
+    this.#limits = limits;
+    this.#server = new Server({
+      'grpc.max_receive_message_length': limits.maxRequestBytes,
+      // The fetch limits bound the size of responses. The first batch is sent regardless of its size.
+      'grpc.max_send_message_length': -1,
+      'grpc.max_concurrent_streams': limits.maxStreamsPerConnection,
+      'grpc-node.max_session_memory': limits.maxSessionMemoryMb,
+      'grpc.max_connection_idle_ms': limits.maxIdleMs,
+      'grpc.keepalive_time_ms': limits.keepaliveMs,
+      'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
+      'grpc.keepalive_permit_without_calls': 1,
+      'grpc.enable_channelz': 0,
+      // The first two interceptors need the call object of grpc-js itself.
+      interceptors: [
+        receivedCalls(received, limits.maxRequestBytes),
+        pooledResponses(received.buffers),
+        messageDeadline(limits.beginTimeoutMs),
+      ],
+    });
+    for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
+    this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+  }
+
+  /** Serves the calls of a connection. TLS must already be established. */
+  accept(socket: Socket, connection: PeerConnection): void {
+    const peer = peerName(connection.remoteAddress, socket.remotePort);
+    this.#connections.set(peer, connection);
+    socket.once('close', () => {
+      // Another connection may already use the same port.
+      if (this.#connections.get(peer) === connection) this.#connections.delete(peer);
+    });
+    this.#expectPreface(socket);
+    this.#injector.injectConnection(socket);
+  }
+
+  /** Returns the connection of a call. `peer` is the result of `call.getPeer()` in grpc-js. */
+  connectionOf(peer: string): PeerConnection | undefined {
+    return this.#connections.get(peer);
+  }
+
+  /** Sends GOAWAY and lets pending calls finish for up to `graceMs`. Does not affect sockets whose HTTP/2 session has not started. */
+  drain(graceMs: number): void {
+    this.#injector.drain(graceMs);
+  }
+
+  /** Closes everything at once. */
+  close(): void {
+    this.#injector.destroy();
+    this.#server.forceShutdown();
+  }
+
+  /** Node has no timeout for the client preface of HTTP/2. */
+  #expectPreface(socket: Socket): void {
+    const deadline = setTimeout(() => {
+      if (socket.bytesRead < PREFACE_BYTES) socket.destroy();
+    }, this.#limits.beginTimeoutMs);
+    deadline.unref();
+    socket.once('close', () => clearTimeout(deadline));
+  }
+}

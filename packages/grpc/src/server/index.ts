@@ -1,0 +1,20 @@
+export * from './call-server.ts';
+export * from './grpc-status.ts';
+export * from './fetch-codec.ts';
+export * from './grpc-listener.ts';
+export * from './health.ts';
+export * from './log-service.ts';
+export {
+  decodeProduceRequest,
+  decodeProduceStreamRequest,
+  encodeProduceResponse,
+  encodeProduceStreamResponse,
+  MAX_PRODUCE_ITEMS,
+} from './produce-codec.ts';
+export { GatheredMessage } from '../protobuf-wire.ts';
+export { borrowMessages } from './received-calls.ts';
+export * from './record-service.ts';
+export * from './reflection.ts';
+export * from './request-guard.ts';
+export { disableReadAhead, resetCall } from '../grpc-internals/server-call.ts';
+export * from './share-fetch-codec.ts';

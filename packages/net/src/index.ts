@@ -1,0 +1,18 @@
+export * from './security/tls-material.ts';
+export * from './security/scram.ts';
+export {
+  type ConnectionAcceptorOptions,
+  type ConnectionLimits,
+  type ConnectionThrottle,
+  type ListenerTls,
+  type PeerConnection,
+  ConnectionAcceptor,
+  plainAddress,
+  type ConnectionCounts,
+} from './connection-acceptor.ts';
+export { FrameAssembler, occupiedBytesOf } from './frame-assembler.ts';
+export { identifyPeer } from './peer/identify-peer.ts';
+export { TcpNetwork, type PeerQueue, type TcpNetworkOptions } from './peer/tcp-network.ts';
+export { ReceiveMemory, type Received } from './receive-memory.ts';
+export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';
+export { type ChunkReceiver, readSocket } from './socket-reader.ts';

@@ -1,0 +1,147 @@
+// The receiving side of one connection from a node: the handshake and then messages. Contract: nothing is received after `close`.
+
+import type { Socket } from 'node:net';
+import type { Clock, NodeId, Timer } from '@tidemark/core';
+import { plainAddress } from '../connection-acceptor.ts';
+import type { Received, ReceiveMemory } from '../receive-memory.ts';
+import { readSocket } from '../socket-reader.ts';
+import { FrameReader } from './frame-reader.ts';
+import { ANY_NODE, encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
+import { Heartbeat } from './heartbeat.ts';
+
+/** Time limit for the handshake, in ms. Nodes give up earlier and try again. */
+export const HELLO_TIMEOUT_MS = 5_000;
+
+export interface IncomingConnectionOptions {
+  readonly self: NodeId;
+  readonly socket: Socket;
+  readonly clock: Clock;
+  /** A peer without a sign of life for this time is lost, in ms. */
+  readonly silenceMs: number;
+  /** Connections with longer messages are closed. */
+  readonly maxMessageBytes: number;
+  /** Memory for incomplete messages, shared by all connections. */
+  readonly received: ReceiveMemory;
+  readonly onMessage: (from: NodeId, payload: Buffer) => void;
+  /** The connection is closed because of what the other side sent. */
+  readonly onRefused: (remoteAddress: string, reason: string) => void;
+  /** Takes over the connection if the node makes gRPC calls on it; see `PeerCalls`. */
+  readonly onCalls?: ((socket: Socket) => void) | undefined;
+}
+
+const beat = Buffer.alloc(1);
+/** The first bytes of HTTP/2. A client sends them together. */
+const HTTP2 = Buffer.from('PRI * HTTP/2');
+
+export class IncomingConnection implements Received {
+  readonly address: string;
+  /** A connection receives one message at a time. */
+  readonly connection = this;
+  readonly #options: IncomingConnectionOptions;
+  readonly #hello = new HelloReader();
+  readonly #deadline: Timer;
+  #frames: FrameReader | undefined;
+  #heartbeat: Heartbeat | undefined;
+  #isOver = false;
+
+  constructor(options: IncomingConnectionOptions) {
+    this.#options = options;
+    const { socket, clock } = options;
+    this.address = plainAddress(socket.remoteAddress ?? '');
+    this.#deadline = clock.setTimer(HELLO_TIMEOUT_MS, () =>
+      this.#refuse(`it did not complete the handshake within ${HELLO_TIMEOUT_MS} ms`),
+    );
+    socket.on('data', (chunk: Buffer) => this.#greet(chunk));
+    socket.once('close', () => this.close());
+    // 'close' follows. A broken connection is not an error of this node.
+    socket.on('error', () => undefined);
+  }
+
+  close(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#deadline.cancel();
+    this.#heartbeat?.stop();
+    this.#frames?.stop();
+    this.#options.received.end(this);
+    this.#options.socket.destroy();
+  }
+
+  /** The memory for messages is full, and this connection uses the most. */
+  giveUp(): void {
+    this.#refuse('this node has no memory for more messages, and this connection uses the most');
+  }
+
+  #refuse(reason: string): void {
+    if (this.#isOver) return;
+    this.#options.onRefused(this.address, reason);
+    this.close();
+  }
+
+  #greet(chunk: Buffer): void {
+    if (this.#isOver) return;
+    const { self, socket, clock, silenceMs, onCalls } = this.#options;
+    if (onCalls !== undefined && HTTP2.equals(chunk.subarray(0, HTTP2.length))) {
+      this.#handOver(chunk, onCalls);
+      return;
+    }
+    const taken = this.#hello.add(chunk);
+    const { hello, stranger } = this.#hello;
+    if (stranger !== undefined) {
+      this.#refuse(stranger);
+      return;
+    }
+    if (hello === undefined) return;
+    // The other node needs this to report a wrong address or version. It gets the answer even if this node closes the connection.
+    socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
+    if (hello.to === ANY_NODE) {
+      this.close();
+      return;
+    }
+    const fault = helloFault(hello, self);
+    if (fault !== undefined) {
+      this.#refuse(fault);
+      return;
+    }
+    this.#deadline.cancel();
+    this.#heartbeat = new Heartbeat({
+      ...{ clock, silenceMs },
+      beat: () => socket.write(beat),
+      onSilent: () => this.close(),
+    });
+    const frames = this.#reader(hello.from);
+    this.#frames = frames;
+    socket.removeAllListeners('data');
+    readSocket(socket, {
+      target: () => frames.target,
+      receive: (next) => {
+        this.#heartbeat?.heard();
+        frames.read(next);
+      },
+    });
+    frames.read(chunk, taken);
+  }
+
+  #handOver(chunk: Buffer, onCalls: (socket: Socket) => void): void {
+    const { socket, received } = this.#options;
+    this.#isOver = true;
+    this.#deadline.cancel();
+    received.end(this);
+    socket.removeAllListeners('data');
+    socket.pause();
+    socket.unshift(chunk);
+    onCalls(socket);
+  }
+
+  #reader(from: NodeId): FrameReader {
+    const { maxMessageBytes, received, onMessage } = this.#options;
+    return new FrameReader({
+      maxBytes: maxMessageBytes,
+      buffers: received.buffers,
+      onMessage: (payload) => onMessage(from, payload),
+      onHeld: (bytes) => received.change(this, bytes),
+      onTooLong: (bytes) =>
+        this.#refuse(`node ${from} sent a message of ${bytes} bytes, and the limit is ${maxMessageBytes}`),
+    });
+  }
+}

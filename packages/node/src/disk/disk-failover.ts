@@ -1,0 +1,155 @@
+// Withdraws a node whose disk hangs: it gives up its partitions and the controller role until the disk works again. Contract: a node
+// withdraws only if other nodes with working disks can take over, so a single node and a cluster whose disks are all slow carry on. A
+// wrong decision moves leaders but loses no data, because epochs and terms fence the node as usual.
+
+import { isWitness } from '@tidemark/controller';
+import type { BrokerId, Clock, NodeId } from '@tidemark/core';
+import type { MetadataNode } from '@tidemark/quorum';
+import { majorityOf } from '@tidemark/raft';
+import { DiskReports } from './disk-reports.ts';
+import type { DiskWatchdog } from './disk-watchdog.ts';
+
+export interface DiskFailoverOptions {
+  readonly clock: Clock;
+  readonly watchdog: DiskWatchdog;
+  readonly metadata: Pick<
+    MetadataNode,
+    'self' | 'image' | 'quorum' | 'peerRequests' | 'diskHangs' | 'brokerWithdrew'
+  >;
+  /** Called when `isWithdrawn` has changed. */
+  readonly onChange: () => void;
+}
+
+/** Another disk works if its stalls are this many times shorter. Disks that become slow together notice it at slightly different times. */
+const WORKING_FACTOR = 3;
+/** The remaining constants are multiples of `disk.hang.timeout.ms`. */
+const REPORT_VALID_TIMEOUTS = 0.5;
+/** A node returns when its disk has not hung for the hold time. That time doubles if it hangs again soon, so that leaders do not flap. */
+const FIRST_HOLD_TIMEOUTS = 0.4;
+const MAX_HOLD_TIMEOUTS = 12;
+/** The validity of reports on a node that does not watch its own disk, in ms. */
+const UNWATCHED_VALID_MS = 2_500;
+
+export class DiskFailover {
+  readonly #options: DiskFailoverOptions;
+  readonly #self: NodeId;
+  readonly #reports: DiskReports;
+  readonly #unsubscribe: () => void;
+  #withdrawnUntilMs = -Infinity;
+  #lastHangMs = -Infinity;
+  #holdMs = 0;
+  #isClosed = false;
+
+  constructor(options: DiskFailoverOptions) {
+    this.#options = options;
+    const { clock, watchdog, metadata } = options;
+    this.#self = metadata.self.nodeId;
+    const validMs = watchdog.timeoutMs * REPORT_VALID_TIMEOUTS || UNWATCHED_VALID_MS;
+    this.#reports = new DiskReports({
+      clock,
+      requests: metadata.peerRequests,
+      validMs,
+      ownState: () => ({ stallMs: watchdog.recentStallMs, isWithdrawn: this.isWithdrawn }),
+      // The node's own heartbeat may not find this controller: it learns of a new one only after it has persisted the term.
+      onReport: (from, { isWithdrawn }) => {
+        if (isWithdrawn) metadata.brokerWithdrew(from as number as BrokerId, validMs);
+      },
+      onResponse: () => this.#withdrawIfReplaceable(),
+    });
+    this.#unsubscribe = watchdog.onTick(() => this.#tick());
+  }
+
+  get isWithdrawn(): boolean {
+    return this.#withdrawnUntilMs === Infinity;
+  }
+
+  /** When the last withdrawal ended, by the monotonic clock in ms. Infinity while it lasts, -Infinity if there was none. */
+  get withdrawnUntilMs(): number {
+    return this.#withdrawnUntilMs;
+  }
+
+  /** The nodes whose disk hangs or that have not returned yet, including this one. Only voters know all of them. */
+  get hangingNodes(): readonly NodeId[] {
+    const own = this.isWithdrawn || this.#options.watchdog.hang !== undefined ? [this.#self] : [];
+    return [...own, ...this.#reports.reporters].sort((a, b) => a - b);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unsubscribe();
+  }
+
+  #tick(): void {
+    const { clock, watchdog, onChange } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (watchdog.hang !== undefined) this.#lastHangMs = nowMs;
+    else if (!this.isWithdrawn) return;
+    // While the next operation stalls, it is too early to tell whether the disk works.
+    if (nowMs - this.#lastHangMs >= this.#holdMs && watchdog.stalledMs === 0) {
+      this.#withdrawnUntilMs = nowMs;
+      onChange();
+    } else this.#announce();
+  }
+
+  #announce(): void {
+    this.#options.metadata.diskHangs(this.isWithdrawn ? this.#successor() : undefined);
+    this.#reports.report(new Set([...this.#otherVoters(), ...this.#witnesses()]));
+  }
+
+  #withdrawIfReplaceable(): void {
+    const { clock, watchdog, onChange } = this.#options;
+    if (this.#isClosed || this.isWithdrawn || watchdog.hang === undefined || !this.#isReplaceable()) return;
+    const maxHoldMs = watchdog.timeoutMs * MAX_HOLD_TIMEOUTS;
+    const isRepeated = clock.monotonicMs() - this.#withdrawnUntilMs < maxHoldMs;
+    this.#holdMs = isRepeated
+      ? Math.min(this.#holdMs * 2, maxHoldMs)
+      : watchdog.timeoutMs * FIRST_HOLD_TIMEOUTS;
+    this.#withdrawnUntilMs = Infinity;
+    onChange();
+    this.#announce();
+  }
+
+  #isReplaceable(): boolean {
+    const { image, quorum } = this.#options.metadata;
+    const isVoter = quorum.voters.some(({ nodeId }) => nodeId === this.#self);
+    if (isVoter && !this.#hasWorkingMajority()) return false;
+    // The whole cluster depends on the active controller, even if no other broker can take over its partitions.
+    if (quorum.role === 'leader' || image.broker(this.#self) === undefined) return true;
+    return this.#witnesses().some((node) => this.#hasWorkingDisk(node));
+  }
+
+  /** If this node leads the quorum: the voter with a working disk and the longest log. */
+  #successor(): NodeId | undefined {
+    if (!this.#hasWorkingMajority()) return undefined;
+    return this.#options.metadata.quorum.replicas
+      .filter(({ key, isVoter }) => isVoter && this.#hasWorkingDisk(key.nodeId))
+      .sort((a, b) => b.matchOffset - a.matchOffset)[0]?.key.nodeId;
+  }
+
+  #hasWorkingMajority(): boolean {
+    const working = this.#otherVoters().filter((node) => this.#hasWorkingDisk(node));
+    return working.length >= majorityOf(this.#options.metadata.quorum.voters.length);
+  }
+
+  #hasWorkingDisk(node: NodeId): boolean {
+    const { stalledMs, timeoutMs } = this.#options.watchdog;
+    const state = this.#reports.stateOf(node);
+    return state?.isWithdrawn === false && state.stallMs * WORKING_FACTOR < Math.max(stalledMs, timeoutMs);
+  }
+
+  #otherVoters(): readonly NodeId[] {
+    const ids = this.#options.metadata.quorum.voters.map(({ nodeId }) => nodeId);
+    return ids.filter((id) => id !== this.#self);
+  }
+
+  /**
+   * The brokers that probe this one. Connections to them are open, as are those between voters. A new connection could need a DNS lookup,
+   * which waits for the same threads as the disk.
+   */
+  #witnesses(): readonly NodeId[] {
+    const { image } = this.#options.metadata;
+    const self = image.broker(this.#self) ?? { id: this.#self };
+    const unfenced = image.brokers().filter(({ fenced }) => !fenced);
+    return unfenced.filter((each) => isWitness(each, self, unfenced)).map(({ id }) => id as number as NodeId);
+  }
+}

@@ -1,0 +1,97 @@
+// A node whose disk hangs reports that to other nodes, which respond with the state of their own disks. Contract: nothing is sent while the
+// disk works. Reports and responses are soft state that expires unless it is repeated. Neither side touches its disk.
+
+import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
+import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';
+import { requestKinds, type PeerAnswer, type PeerRequests } from '@tidemark/quorum';
+
+export interface DiskState {
+  /** The longest recent time in which the disk made no progress, in ms. */
+  readonly stallMs: number;
+  /** The node gives up its partitions and the controller role because of its disk. */
+  readonly isWithdrawn: boolean;
+}
+
+export interface DiskReportsOptions {
+  readonly clock: Clock;
+  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
+  /** How long a report or a response is valid, in ms. */
+  readonly validMs: number;
+  readonly ownState: () => DiskState;
+  readonly onReport: (from: NodeId, state: DiskState) => void;
+  readonly onResponse: () => void;
+}
+
+const MAX_STALL_MS = 2 ** 31 - 1;
+const diskState = struct<DiskState>({ stallMs: integer<number>(MAX_STALL_MS), isWithdrawn: flag });
+/** A version that does not watch its disk rejects the report and changes nothing. It runs, and that is all it can tell. */
+const UNWATCHED: DiskState = { stallMs: 0, isWithdrawn: false };
+
+export class DiskReports {
+  readonly #options: DiskReportsOptions;
+  readonly #reportedMs = new Map<NodeId, number>();
+  readonly #responses = new Map<NodeId, { readonly state: DiskState; readonly sentMs: number }>();
+
+  constructor(options: DiskReportsOptions) {
+    this.#options = options;
+    options.requests.serve(requestKinds.diskHang, (from, body) => {
+      const state = decode(body);
+      if (state === undefined) {
+        return Promise.reject(new TidemarkError('CORRUPT_MESSAGE', 'The report of a disk is unreadable.'));
+      }
+      this.#reportedMs.set(from, options.clock.monotonicMs());
+      options.onReport(from, state);
+      return Promise.resolve(encode(options.ownState()));
+    });
+  }
+
+  /** The other nodes that currently report a hanging disk. */
+  get reporters(): readonly NodeId[] {
+    return [...this.#reportedMs].filter(([, atMs]) => this.#isValid(atMs)).map(([node]) => node);
+  }
+
+  /** The node's response to a recent report. Undefined if there is none. */
+  stateOf(node: NodeId): DiskState | undefined {
+    const response = this.#responses.get(node);
+    return response !== undefined && this.#isValid(response.sentMs) ? response.state : undefined;
+  }
+
+  report(to: Iterable<NodeId>): void {
+    const { clock, requests, validMs, ownState, onResponse } = this.#options;
+    const sentMs = clock.monotonicMs();
+    const body = encode(ownState());
+    for (const node of to) {
+      void requests.call(node, requestKinds.diskHang, body, validMs).then((response) => {
+        const state = stateIn(response);
+        if (state === undefined) return;
+        this.#responses.set(node, { state, sentMs });
+        onResponse();
+      });
+    }
+  }
+
+  #isValid(sinceMs: number): boolean {
+    return this.#options.clock.monotonicMs() - sinceMs < this.#options.validMs;
+  }
+}
+
+function stateIn(response: PeerAnswer): DiskState | undefined {
+  if (response.ok) return decode(response.body);
+  return response.error === 'UNSUPPORTED_VERSION' ? UNWATCHED : undefined;
+}
+
+function encode({ stallMs, isWithdrawn }: DiskState): Uint8Array {
+  const writer = new FieldWriter();
+  diskState.write(writer, { stallMs: Math.min(Math.round(stallMs), MAX_STALL_MS), isWithdrawn });
+  return writer.finish();
+}
+
+/** Returns undefined if the bytes are malformed. Ignores fields that a later version may append. */
+function decode(bytes: Uint8Array): DiskState | undefined {
+  try {
+    return diskState.read(new FieldReader(bytes));
+  } catch (error) {
+    if (error instanceof MalformedRecord) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,171 @@
+// The log directory at startup: checks its identity, locks it and recovers the logs.
+
+import {
+  hostDirectoryName,
+  hostNodeId,
+  initialClusterId,
+  nodeIdsWithDirectory,
+  nodeRole,
+  type BrokerConfig,
+} from '@tidemark/config';
+import { DiskError } from '@tidemark/core';
+import { LogFolder, type FolderEvents } from '@tidemark/log';
+import { METADATA_LOG_NAME } from '@tidemark/quorum';
+import { checkMetaProperties, createMetaProperties, type MetaProperties } from './meta-properties.ts';
+import type { NodePorts } from './node-ports.ts';
+import type { NodeSettings } from './node-settings.ts';
+import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
+
+/** Name of the metadata store's folder in `log.dirs`. */
+export const METADATA_STORE_NAME = 'metadata';
+/** The log directory itself, relative to the Disk's root. */
+const ROOT = '.';
+const PROGRESS_EVERY_MS = 1_000;
+
+export interface FoundDirectory {
+  readonly meta: MetaProperties;
+  /** True if the directory contains its identity but no metadata log or store, which means that the node's votes and records are lost. */
+  readonly isEmptied: boolean;
+}
+
+/**
+ * Checks the directory without locking or changing it. Returns undefined for a new one. Throws `StartupError` if the node must not use it.
+ */
+export async function checkDirectory(
+  { disk, directory }: NodePorts,
+  config: BrokerConfig,
+): Promise<FoundDirectory | undefined> {
+  const isPresent = (await disk.stat(ROOT)) !== undefined;
+  const meta = isPresent ? await checkMetaProperties(disk, config, directory) : undefined;
+  const entries = isPresent ? await disk.list(ROOT) : [];
+  const names = entries.filter(({ kind }) => kind === 'directory').map(({ name }) => name);
+  checkHostDirectories(config, directory, names);
+  const partitions = names.filter((name) => /-\d+$/.test(name));
+  if (partitions.length > 0 && !names.includes(METADATA_LOG_NAME)) {
+    throw new StartupError(
+      `the directory ${directory} has partitions (${partitions[0]!} and ${partitions.length - 1} more) but no ${METADATA_LOG_NAME}, so they cannot be identified`,
+      `restore ${METADATA_LOG_NAME} from a backup, or set log.dirs to another directory`,
+    );
+  }
+  if (meta !== undefined) {
+    return { meta, isEmptied: !names.includes(METADATA_LOG_NAME) && !names.includes(METADATA_STORE_NAME) };
+  }
+  if (names.includes(METADATA_LOG_NAME)) {
+    throw new StartupError(
+      `the directory ${directory} has data but no meta.properties, which identifies its node and cluster`,
+      RESTORE_OR_EMPTY,
+    );
+  }
+  // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
+  if (initialClusterId(config) === '' && nodeRole(config).membership !== 'alone') {
+    throw new StartupError(
+      'cluster.id is not set, but controller.quorum.voters lists other nodes',
+      'set the same cluster.id on all nodes of the cluster',
+    );
+  }
+  return undefined;
+}
+
+/** The directory of a host's first broker contains those of the others. Each of them must belong to a broker that runs. */
+function checkHostDirectories(config: BrokerConfig, directory: string, names: readonly string[]): void {
+  const count = config.get('host.brokers');
+  const running = Array.from({ length: count }, (_, index) => hostNodeId(config, index));
+  const orphan = nodeIdsWithDirectory(names).find((id) => !running.includes(id));
+  if (orphan === undefined) return;
+  throw new StartupError(
+    `${directory}/${hostDirectoryName(orphan)} has the data of node ${orphan}, which does not run with host.brokers=${count} and host.node.id.step=${config.get('host.node.id.step')}`,
+    'restore these settings; to remove the broker, move its replicas away first and then delete its directory (docs/operations/operations.md)',
+  );
+}
+
+export function openLogFolder(
+  ports: NodePorts,
+  { folder }: NodeSettings,
+  { onOffline, onDiskFull }: Pick<FolderEvents, 'onOffline' | 'onDiskFull'>,
+): Promise<LogFolder> {
+  const { disk, clock, prng, codecs, batchWorker, log, failure } = ports;
+  return LogFolder.open({
+    ...folder,
+    ...{ disk, clock, prng, codecs, batchWorker, onDiskFull },
+    directory: ROOT,
+    buffers: ports.buffers,
+    maxOpenFiles: ports.maxOpenFiles,
+    urgentPartition: METADATA_LOG_NAME,
+    onOffline: (cause) => {
+      onOffline(cause);
+      failure.raise(cause, 'the log directory has failed and cannot be written; the process exits');
+    },
+    onWarning: (message, cause) => log.warn({ err: cause }, message),
+    onProgress: recoveryProgress(ports),
+  });
+}
+
+/**
+ * If a directory contains only its identity, the node gets a new directory ID. With the old one it could vote twice in the same term, and
+ * would count as a replica of records that it has lost. The caller must hold the directory's lock.
+ */
+export async function identityOf(
+  ports: NodePorts,
+  config: BrokerConfig,
+  known: FoundDirectory | undefined,
+  folder: LogFolder,
+): Promise<MetaProperties> {
+  if (known?.isEmptied === false) return known.meta;
+  const clusterId = known?.meta.clusterId ?? initialClusterId(config);
+  const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
+  // The cluster expects no records from the new ID.
+  for (const { name } of folder.listMissingPartitions()) await folder.deletePartition(name);
+  if (known !== undefined) {
+    ports.log.warn(
+      { directoryId: made.directoryId, before: known.meta.directoryId },
+      'the data directory was emptied: it has a new directory ID',
+    );
+  }
+  return made;
+}
+
+/** Logs the progress of a recovery once per second. Short recoveries log nothing. */
+function recoveryProgress({ clock, log }: NodePorts): (name: string, scannedBytes: number) => void {
+  let saidAtMs = clock.monotonicMs();
+  return (partition, scannedBytes) => {
+    const nowMs = clock.monotonicMs();
+    if (nowMs - saidAtMs < PROGRESS_EVERY_MS) return;
+    saidAtMs = nowMs;
+    log.info({ partition, scannedBytes }, 'checking the ends of the logs');
+  };
+}
+
+/** Converts a disk error into a `StartupError` with a suggested fix. Returns all other errors unchanged. */
+export function startupFailure(cause: unknown, directory: string): unknown {
+  if (!(cause instanceof DiskError)) return cause;
+  const elsewhere = 'or set log.dirs to another directory';
+  if (cause.code === 'ELOCKED') {
+    return new StartupError(
+      `the directory ${directory} is in use by another process`,
+      `stop that process, ${elsewhere}`,
+      { cause },
+    );
+  }
+  if (cause.code === 'EBADMSG') {
+    return new StartupError(
+      `the directory ${directory} has a damaged file (${cause.message})`,
+      RESTORE_OR_EMPTY,
+      { cause },
+    );
+  }
+  if (cause.code === 'EMFILE' || cause.code === 'ENOSPC') {
+    const remedy =
+      cause.code === 'EMFILE'
+        ? 'raise the limit of open files (ulimit -n)'
+        : `free or add disk space, ${elsewhere}`;
+    return new StartupError(`the directory ${directory} cannot be used (${cause.message})`, remedy, {
+      cause,
+    });
+  }
+  const mayNot = cause.code === 'EACCES' || cause.code === 'EROFS';
+  return new StartupError(
+    `the directory ${directory} cannot be ${mayNot ? 'written' : 'used'} (${cause.message})`,
+    `${mayNot ? 'give this user write permission' : 'check the disk'}, ${elsewhere}`,
+    { cause },
+  );
+}

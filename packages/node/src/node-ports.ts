@@ -1,0 +1,99 @@
+// What a node needs from its process. The server process implements this with files, sockets and LevelDB, the simulator with simulated ports.
+
+import type { Listener } from '@tidemark/config';
+import type { GroupCoordinator } from '@tidemark/coordinators';
+import type {
+  BufferPool,
+  Clock,
+  Disk,
+  KeyValueStore,
+  Network,
+  NodeId,
+  Prng,
+  PeerEndpoint,
+} from '@tidemark/core';
+import type { BatchWorker } from '@tidemark/log';
+import type { MetadataNode, PeerDirectory } from '@tidemark/quorum';
+import type { RaftObserver } from '@tidemark/raft';
+import type { Codecs } from '@tidemark/record';
+import type { ReplicaManager, ReplicaObserver } from '@tidemark/replica';
+
+export interface NodePorts {
+  readonly clock: Clock;
+  readonly prng: Prng;
+  /** Its root is the log directory. */
+  readonly disk: Disk;
+  /** The path of the log directory, for error messages. */
+  readonly directory: string;
+  /** Maximum number of file descriptors for the log directory, see `FolderSettings`. */
+  readonly maxOpenFiles?: number | undefined;
+  /** Shared with the listeners of the process. Default: a pool of its own. */
+  readonly buffers?: BufferPool | undefined;
+  readonly codecs: Codecs;
+  /** Without it, large batches are validated and compacted on the event loop. */
+  readonly batchWorker?: BatchWorker | undefined;
+  /** Opens the metadata store. Called while the log directory is locked. */
+  readonly openStore: () => Promise<KeyValueStore>;
+  /** Opens the network between the nodes and starts to accept messages from them. */
+  readonly openNetwork: (peers: PeerDirectory) => Network;
+  /**
+   * Resolves with the ID of the node whose PEER listener has this address, or with the reason why it is unknown. Needed only for
+   * `controller.quorum.bootstrap.servers`.
+   */
+  readonly identifyPeer?: ((endpoint: PeerEndpoint) => Promise<NodeId | string>) | undefined;
+  /** The listeners of this node with the addresses that clients and other nodes use. */
+  readonly advertised: readonly Listener[];
+  /** Returns the ID of a new log directory, a UUID in the form of topic IDs. Default: random. */
+  readonly newDirectoryId?: (() => string) | undefined;
+  readonly log: NodeLog;
+  readonly failure: NodeFailure;
+  readonly observer: NodeObserver;
+}
+
+/** The process log. */
+export interface NodeLog {
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  error(fields: object, message: string): void;
+}
+
+/** Ends the process after a fatal failure, such as a bug or a failed disk. */
+export interface NodeFailure {
+  /** Whether `raise` was called. The node then does not hand over leadership, because its state cannot be trusted. */
+  readonly isRaised: boolean;
+  raise(cause: unknown, what: string): void;
+}
+
+/** The current state of the node's disk. */
+export interface DiskStatus {
+  /** Why the node is not alive: its disk hangs, or it is withdrawn. Undefined if neither is the case. */
+  readonly problem: string | undefined;
+  /** How long the disk has made no progress with its oldest operation, in ms. Measured in tenths of `disk.hang.timeout.ms`. */
+  readonly stalledMs: number;
+  /** The node has given up its partitions and the controller role, because its disk hangs and other nodes can take over. */
+  readonly isWithdrawn: boolean;
+  /** The nodes that have a `problem`, including this one. Only voters know all of them. */
+  readonly hangingNodes: readonly NodeId[];
+}
+
+/** Optional callbacks for metrics, readiness and checkers. */
+export interface NodeObserver {
+  readonly raft?: RaftObserver | undefined;
+  readonly replicas?: ReplicaObserver | undefined;
+  /** Called before the first disk operation, and whenever `problem` or `isWithdrawn` may have changed. Always with the same object. */
+  readonly onDisk?: ((status: DiskStatus) => void) | undefined;
+  /** Called with a description of the current startup stage. */
+  readonly onStage?: ((stage: string) => void) | undefined;
+  /** Called when the metadata replica has joined the quorum, before the broker registers. */
+  readonly onMetadata?: ((metadata: MetadataNode) => void) | undefined;
+  /** Called before the broker opens its partitions. */
+  readonly onBroker?: ((replicas: ReplicaManager, groups: GroupCoordinator) => void) | undefined;
+}
+
+/** The part of a process that serves clients, as far as a shutdown needs it. */
+export interface ClientServer {
+  /** Ends open streams and rejects new requests. */
+  stop(): void;
+  /** Resolves when pending calls have ended, or after the grace period. */
+  drained(): Promise<void>;
+}

@@ -1,0 +1,168 @@
+// Opens the node's metadata replica: its log, its connections to peers, and the quorum. During a cluster's first start this waits for the
+// other voters.
+
+import { nodeRole } from '@tidemark/config';
+import { Controller } from '@tidemark/controller';
+import {
+  DiskError,
+  invariant,
+  TidemarkError,
+  type BrokerId,
+  type Clock,
+  type KeyValueStore,
+  type NodeId,
+} from '@tidemark/core';
+import { saysDataLost, type LogConfig, type LogFolder, type PartitionLog } from '@tidemark/log';
+import {
+  METADATA_LOG_NAME,
+  METADATA_TOPIC_ID,
+  MetadataNode,
+  PeerDirectory,
+  type VoterAddress,
+  HardStateCopy,
+} from '@tidemark/quorum';
+import type { RaftObserver } from '@tidemark/raft';
+import type { MetaProperties } from './meta-properties.ts';
+import type { NodeLog, NodePorts } from './node-ports.ts';
+import type { NodeSettings } from './node-settings.ts';
+import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
+import { discoverVoters } from './voter-discovery.ts';
+
+export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
+  readonly identity: MetaProperties;
+  readonly folder: LogFolder;
+  readonly store: KeyValueStore;
+  readonly onDiskFull: () => void;
+}
+
+/** Minimum interval between log messages about a full disk, in ms. */
+const TOLD_EVERY_MS = 60_000;
+
+export async function openMetadata(
+  { clock, prng, disk, log, failure, observer, advertised, identifyPeer }: NodePorts,
+  { config, metadata: settings, metadataLog }: NodeSettings,
+  { identity, folder, store, openNetwork, onDiskFull }: MetadataParts,
+): Promise<MetadataNode> {
+  const { clusterId, directoryId } = identity;
+  const nodeId = identity.nodeId as NodeId;
+  const role = nodeRole(config);
+  // A node without a PEER listener is a single-node cluster, so its endpoint is never used.
+  const { host, port } = advertised.find(({ kind }) => kind === 'PEER') ?? { host: 'localhost', port: 0 };
+  const endpoint = { host, port };
+  let configuredVoters: readonly VoterAddress[] =
+    role.membership === 'alone'
+      ? [{ nodeId, endpoint }]
+      : role.voters.map((voter) => ({
+          nodeId: voter.nodeId as NodeId,
+          endpoint: { host: voter.host, port: voter.port },
+        }));
+  const directory = new PeerDirectory(configuredVoters);
+  const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
+  const partition = await openMetadataLog(folder, metadataLog, role.isController, log);
+  const network = openNetwork(directory);
+  // The network must be open first: other nodes, and this one, ask it for its ID.
+  if (role.bootstrapServers.length > 0) {
+    invariant(identifyPeer !== undefined, 'bootstrap servers need a way to identify peers');
+    configuredVoters = await discoverVoters({
+      self: { nodeId, endpoint },
+      servers: role.bootstrapServers,
+      needs: !role.isController ? 'one' : partition.nextOffset === 0 ? 'all' : 'none',
+      identify: identifyPeer,
+      clock,
+      log,
+    });
+    directory.configure(configuredVoters);
+  }
+  log.info(
+    { nodeId, directoryId, membership: role.membership, voters: config.get('controller.quorum.voters') },
+    'joining the quorum',
+  );
+  return MetadataNode.open({
+    ...settings,
+    ...{ endpoint, clusterId, configuredVoters, directory, config, isLogNew, store, network, clock, prng },
+    self: { nodeId, directoryId },
+    isController: role.isController,
+    broker: role.isBroker ? (identity.nodeId as BrokerId) : undefined,
+    log: partition,
+    hardStateCopy: new HardStateCopy(disk),
+    controller: new Controller(config),
+    observer: loggingObserver(log, observer.raft),
+    onWaiting: (missing) =>
+      log.info({ missing }, 'waiting for the other voters: all of them must be running for the first start'),
+    onRecovered: (atMs) =>
+      log.warn({ recoveredAtMs: atMs }, 'the quorum was recovered: this node joins the new one'),
+    onActive: (isActive) =>
+      log.info(
+        {},
+        isActive ? 'this node is the active controller' : 'this node is no longer the active controller',
+      ),
+    onRefused: (broker) =>
+      log.info({ broker }, 'a broker sends no heartbeats and refuses connections: fencing it'),
+    onUnreachable: (broker) =>
+      log.warn({ broker }, 'a broker does not respond to most of the nodes that monitor it: fencing it'),
+    onDutyFailed: (command, cause) =>
+      log.warn({ command: command.type, cause: cause.message }, 'a controller task failed'),
+    onFatal: (cause) => failure.raise(cause, whatFailed(cause)),
+    hasRoom: () => folder.hasRoom(),
+    onDiskFull: diskFullLogger(clock, log, onDiskFull),
+  });
+}
+
+/** A node that cannot vote replaces a log that has lost records. The quorum may have counted on those of a controller. */
+export async function openMetadataLog(
+  folder: LogFolder,
+  config: LogConfig,
+  isController: boolean,
+  log: Pick<NodeLog, 'warn'>,
+): Promise<PartitionLog> {
+  try {
+    return await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
+  } catch (cause) {
+    if (!saysDataLost(cause)) throw cause;
+    if (isController) {
+      throw new StartupError(
+        `the metadata log of this controller is incomplete (${cause.detail})`,
+        RESTORE_OR_EMPTY,
+        { cause },
+      );
+    }
+    log.warn({ err: cause }, 'the metadata log is incomplete and is copied again');
+  }
+  await folder.setAside(METADATA_LOG_NAME);
+  await folder.deletePartition(METADATA_LOG_NAME);
+  return folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
+}
+
+function loggingObserver(log: NodeLog, observer: RaftObserver | undefined): RaftObserver {
+  return {
+    ...observer,
+    roleChanged: (role, term, leader) => {
+      log.info({ role, term, leader: leader?.nodeId }, 'role in the quorum');
+      observer?.roleChanged?.(role, term, leader);
+    },
+    votersChanged: (voters) => {
+      log.info({ voters: voters.map((each) => each.nodeId) }, 'voters of the quorum');
+      observer?.votersChanged?.(voters);
+    },
+  };
+}
+
+function diskFullLogger(clock: Clock, log: NodeLog, onDiskFull: () => void): () => void {
+  let toldMs = -Infinity;
+  return () => {
+    onDiskFull();
+    const nowMs = clock.monotonicMs();
+    if (nowMs - toldMs < TOLD_EVERY_MS) return;
+    toldMs = nowMs;
+    log.error(
+      {},
+      'the disk is full: this node cannot persist metadata and does not take part in the quorum until there is free space',
+    );
+  };
+}
+
+function whatFailed(cause: unknown): string {
+  return cause instanceof TidemarkError || cause instanceof DiskError
+    ? 'this node cannot process the metadata; the process exits'
+    : 'the quorum failed because of a bug; the process exits';
+}

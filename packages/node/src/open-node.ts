@@ -1,0 +1,322 @@
+// Assembles a node: starts its parts in the order of their dependencies and closes them. The server process and the simulator both use this.
+//
+// Startup: check the log directory -> lock and recover it -> accept messages from other nodes -> join the quorum and replay the metadata
+// -> on a broker: register (fenced) -> open the partitions -> send heartbeats until the controller unfences the broker, so that it becomes
+// leader only of partitions with open logs.
+//
+// Shutdown: transfer leaderships -> reject new requests -> answer pending requests -> transfer the quorum's leadership -> close partitions
+// -> close metadata -> close the log directory, which writes the clean-shutdown marker last.
+
+import { nodeRole } from '@tidemark/config';
+import {
+  InternalTopic,
+  offsetsTopicSettings,
+  type GroupCoordinator,
+  type JobIds,
+  transactionTopicSettings,
+} from '@tidemark/coordinators';
+import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/core';
+import type { LogFolder } from '@tidemark/log';
+import { type BrokerLifecycle, type MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { Codecs } from '@tidemark/record';
+import type { InternalProducer, ReplicaManager } from '@tidemark/replica';
+import {
+  brokerLifecycle,
+  fullDisk,
+  groupCoordinator,
+  internalProducerOf,
+  registered,
+  replicaManager,
+  scheduleParts,
+  shareParts,
+  jobIdsOf,
+  transactionParts,
+  type ScheduleParts,
+  type ShareParts,
+  type TransactionParts,
+} from './broker-parts.ts';
+import { CatchUp } from './catch-up.ts';
+import { DirectoryLevel } from './directory-level.ts';
+import { DiskHealth } from './disk-health.ts';
+import type { FullDisk } from './disk/full-disk.ts';
+import { jobParts, type JobParts } from './job-parts.ts';
+import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
+import type { ClientServer, DiskStatus, NodePorts } from './node-ports.ts';
+import type { NodeSettings } from './node-settings.ts';
+import { openMetadata } from './open-metadata.ts';
+
+/** The parts that only nodes with the broker role have. */
+export interface OpenBroker extends TransactionParts, ShareParts, ScheduleParts {
+  readonly jobs: JobParts;
+  readonly jobIds: JobIds;
+  readonly replicas: ReplicaManager;
+  readonly producerIds: ProducerIds;
+  readonly internalProducer: InternalProducer;
+  readonly groups: GroupCoordinator;
+  readonly offsetsTopic: InternalTopic;
+  readonly transactionsTopic: InternalTopic;
+  readonly lifecycle: BrokerLifecycle;
+  readonly epoch: BrokerEpoch;
+}
+
+export interface OpenNode {
+  readonly self: BrokerId;
+  readonly clusterId: string;
+  readonly codecs: Codecs;
+  readonly metadata: MetadataNode;
+  /** A node serves clients before it has caught up. */
+  readonly catchUp: CatchUp;
+  readonly disk: DiskStatus;
+  /** Undefined on a node without the broker role. */
+  readonly broker: OpenBroker | undefined;
+  /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly, or if the disk hangs. */
+  close(clients: ClientServer): Promise<void>;
+}
+
+/** Maximum time that a quorum leader waits for another voter to take over when it shuts down, in ms. */
+const TRANSFER_MS = 1_000;
+
+/**
+ * Resolves when the node can serve clients, which may take until other nodes run. Rejects with `StartupError` if the node must not start.
+ * All parts are then closed.
+ */
+export async function openNode(ports: NodePorts, settings: NodeSettings): Promise<OpenNode> {
+  const diskHealth = new DiskHealth(ports, settings.diskHangTimeoutMs);
+  const parts = new NodeParts(diskHealth);
+  try {
+    const watched = { ...ports, disk: diskHealth.disk, openStore: () => diskHealth.openStore() };
+    const node = await start(watched, settings, parts);
+    return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
+  } catch (cause) {
+    await parts.close();
+    throw startupFailure(cause, ports.directory);
+  }
+}
+
+async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts): Promise<OpenNode> {
+  const { codecs, observer } = ports;
+  const { config } = settings;
+  const known = await checkDirectory(ports, config);
+  const onDiskFull = (): void => parts.fullDisk?.met();
+  const folder = await openLogFolder(ports, settings, {
+    onOffline: () => parts.replicas?.storageFailed(),
+    onDiskFull,
+  });
+  parts.folder = folder;
+  const identity = await identityOf(ports, config, known, folder);
+  const { clusterId } = identity;
+  const self = identity.nodeId as BrokerId;
+  observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
+  parts.store = await ports.openStore();
+  const metadata = await openMetadata(ports, settings, {
+    ...{ identity, folder, onDiskFull },
+    store: parts.store,
+    openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
+  });
+  parts.metadata = metadata;
+  parts.directoryLevel = new DirectoryLevel(ports, identity, metadata);
+  const { diskHealth } = parts;
+  diskHealth.start(metadata, () => parts.lifecycle?.wishesChanged());
+  observer.onMetadata?.(metadata);
+  parts.catchUp = catchUpOf(ports, settings, metadata, parts);
+  const node = { self, clusterId, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
+  if (!nodeRole(config).isBroker) {
+    return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
+  }
+  const lifecycle = brokerLifecycle(ports, settings, {
+    ...{ metadata, folder, identity },
+    wantsFence: () => diskHealth.isWithdrawn || parts.fullDisk?.wantsFence === true,
+    withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
+  });
+  parts.lifecycle = lifecycle;
+  parts.fullDisk = fullDisk(ports, {
+    ...{ self, metadata, folder, lifecycle },
+    onRoom: () => parts.replicas?.roomFound(),
+  });
+  observer.onStage?.('waiting to be registered with the controller');
+  const epoch = await registered(lifecycle);
+  const replicas = replicaManager(ports, settings, { self, metadata, folder, lifecycle, epoch });
+  parts.replicas = replicas;
+  replicas.floors.connect({
+    self,
+    clock: ports.clock,
+    requests: metadata.peerRequests,
+    image: () => metadata.image,
+  });
+  // Created before the partitions are opened, so that the coordinator sees every leadership change.
+  const groups = groupCoordinator(ports, settings, { self, metadata, replicas });
+  parts.groups = groups;
+  const producerIds = new ProducerIds(() =>
+    metadata.submit(
+      { type: 'allocateProducerIds', brokerId: self, brokerEpoch: epoch },
+      settings.lifecycle.requestTimeoutMs,
+    ),
+  );
+  const transactions = transactionParts(ports, settings, { self, metadata, replicas, groups, producerIds });
+  parts.transactions = transactions;
+  const internalProducer = internalProducerOf(ports, settings, { self, metadata, replicas });
+  const shares = shareParts(ports, settings, { self, metadata, replicas, groups, internalProducer });
+  parts.shares = shares;
+  const schedules = scheduleParts(ports, settings, {
+    self,
+    metadata,
+    replicas,
+    producerIds,
+    internalProducer,
+  });
+  parts.schedules = schedules;
+  const jobIds = jobIdsOf(ports, settings, { self, metadata, replicas, ...shares, ...schedules });
+  parts.jobIds = jobIds;
+  const jobs = jobParts(ports, {
+    jobIds,
+    self,
+    metadata,
+    replicas,
+    producerIds,
+    internalProducer,
+    ...shares,
+    ...schedules,
+  });
+  parts.jobs = jobs;
+  observer.onBroker?.(replicas, groups);
+  observer.onStage?.('opening the partitions');
+  await replicas.start();
+  // The broker is unfenced only now, so that it can become leader only of partitions whose logs are open.
+  lifecycle.start();
+  lifecycle.ready();
+  observer.onStage?.('catching up with the metadata: the controller has not unfenced this broker yet');
+  await lifecycle.unfenced();
+  const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
+  const transactionsTopic = new InternalTopic(metadata, transactionTopicSettings(config));
+  return {
+    ...node,
+    broker: {
+      ...{ replicas, producerIds, groups, offsetsTopic, lifecycle, epoch },
+      ...{ ...transactions, transactionsTopic, ...shares, ...schedules },
+      internalProducer,
+      jobs,
+      jobIds,
+    },
+    close: (clients) => shutDown(ports, settings, parts, clients, epoch),
+  };
+}
+
+function catchUpOf(
+  { clock, failure }: NodePorts,
+  { config, lifecycle }: NodeSettings,
+  metadata: MetadataNode,
+  parts: NodeParts,
+): CatchUp {
+  return new CatchUp({
+    metadata,
+    broker: nodeRole(config).isBroker ? (config.get('node.id') as BrokerId) : undefined,
+    isLeaderFaulty: (topic, { partition }) =>
+      parts.replicas?.partition(topic, partition)?.leaderError?.error === 'KAFKA_STORAGE_ERROR',
+    clock,
+    requestTimeoutMs: lifecycle.requestTimeoutMs,
+    retryBackoffMs: lifecycle.retryBackoffMs,
+    onFatal: (cause) =>
+      failure.raise(cause, 'the readiness check failed because of a bug; the process exits'),
+  });
+}
+
+async function shutDown(
+  { failure, log }: NodePorts,
+  { controlledShutdownMs }: NodeSettings,
+  parts: NodeParts,
+  clients: ClientServer,
+  epoch?: BrokerEpoch,
+): Promise<void> {
+  const { lifecycle, groups, transactions, shares, schedules, replicas, metadata } = parts;
+  // After a fatal failure the node must not request a controlled shutdown, because its state cannot be trusted.
+  if (lifecycle !== undefined && controlledShutdownMs !== undefined && !failure.isRaised) {
+    const isControlled = await lifecycle.shutDown(controlledShutdownMs);
+    if (!isControlled) log.warn({}, 'leadership was not transferred within controlled.shutdown.timeout.ms');
+  }
+  clients.stop();
+  // Members waiting for a rebalance can wait longer than the grace period, so their calls are ended first.
+  await groups?.close();
+  parts.jobs?.deadLetters.close();
+  await closeTransactions(transactions);
+  parts.jobIds?.close();
+  await closeShares(shares);
+  await closeSchedules(schedules);
+  replicas?.drain();
+  await clients.drained();
+  // Transferring leadership saves the other voters from waiting for an election timeout.
+  if (metadata?.isActive === true && metadata.quorum.voters.length > 1 && !failure.isRaised) {
+    await metadata.transferLeadership(undefined, TRANSFER_MS);
+  }
+  await parts.close(epoch);
+}
+
+async function closeTransactions(parts: TransactionParts | undefined): Promise<void> {
+  parts?.transactionGate.close();
+  parts?.hangingTransactions.close();
+  await parts?.transactions.close();
+}
+
+async function closeShares(parts: ShareParts | undefined): Promise<void> {
+  await parts?.shareActivator.close();
+  await parts?.sharePartitions.close();
+  parts?.shareStates.close();
+  await parts?.shareStateCoordinator.close();
+}
+
+async function closeSchedules(parts: ScheduleParts | undefined): Promise<void> {
+  parts?.schedules.close();
+  parts?.scheduleForwarder.close();
+  await parts?.scheduleCoordinator.close();
+}
+
+/** The parts that are open, also while the node starts. */
+class NodeParts {
+  readonly diskHealth: DiskHealth;
+  folder: LogFolder | undefined;
+  store: KeyValueStore | undefined;
+  network: Network | undefined;
+  metadata: MetadataNode | undefined;
+  directoryLevel: DirectoryLevel | undefined;
+  catchUp: CatchUp | undefined;
+  fullDisk: FullDisk | undefined;
+  lifecycle: BrokerLifecycle | undefined;
+  replicas: ReplicaManager | undefined;
+  groups: GroupCoordinator | undefined;
+  transactions: TransactionParts | undefined;
+  jobIds: JobIds | undefined;
+  shares: ShareParts | undefined;
+  schedules: ScheduleParts | undefined;
+  jobs: JobParts | undefined;
+
+  constructor(diskHealth: DiskHealth) {
+    this.diskHealth = diskHealth;
+  }
+
+  /** With the epoch of a broker that was running, so that its next registration can refer to it. */
+  async close(brokerEpoch?: BrokerEpoch): Promise<void> {
+    try {
+      await this.#closeInOrder(brokerEpoch);
+    } finally {
+      this.diskHealth.close();
+    }
+  }
+
+  async #closeInOrder(brokerEpoch: BrokerEpoch | undefined): Promise<void> {
+    this.catchUp?.close();
+    this.fullDisk?.close();
+    this.lifecycle?.close();
+    await this.groups?.close();
+    this.jobs?.deadLetters.close();
+    await closeTransactions(this.transactions);
+    this.jobIds?.close();
+    await closeShares(this.shares);
+    await closeSchedules(this.schedules);
+    await this.replicas?.close();
+    await this.diskHealth.stop();
+    await this.metadata?.close();
+    await this.directoryLevel?.close();
+    await this.network?.close();
+    await this.store?.close();
+    await this.folder?.close({ brokerEpoch });
+  }
+}

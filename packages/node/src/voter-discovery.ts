@@ -1,0 +1,71 @@
+// Finds the node IDs behind `controller.quorum.bootstrap.servers`, so that the node can continue as with `controller.quorum.voters`.
+//
+// Contract: the result contains this node only if all addresses have responded. A node forms a new quorum only if it is among the voters,
+// so it never forms one with a part of them.
+
+import { Pauses } from '@tidemark/async';
+import { hostAndPort } from '@tidemark/config';
+import type { Clock, NodeId, PeerEndpoint } from '@tidemark/core';
+import type { VoterAddress } from '@tidemark/quorum';
+import type { NodeLog } from './node-ports.ts';
+import { StartupError } from './startup-error.ts';
+
+const RETRY_BACKOFF_MS = 250;
+
+export interface VoterDiscovery {
+  readonly self: VoterAddress;
+  readonly servers: readonly PeerEndpoint[];
+  /** A new controller needs `all`, because it may have to form the quorum. One with a log knows the voters and needs `none`. */
+  readonly needs: 'all' | 'one' | 'none';
+  /** Resolves with the ID of the node at an address, or with the reason why it is unknown. */
+  readonly identify: (server: PeerEndpoint) => Promise<NodeId | string>;
+  readonly clock: Clock;
+  readonly log: NodeLog;
+}
+
+/** Stays pending until enough servers have responded. Throws `StartupError` if the addresses do not name one node each. */
+export async function discoverVoters(options: VoterDiscovery): Promise<readonly VoterAddress[]> {
+  const { self, servers, needs, identify, log } = options;
+  const pauses = new Pauses(options.clock);
+  const found: VoterAddress[] = [];
+  let missing = servers;
+  let logged = '';
+  for (;;) {
+    const results = await Promise.all(missing.map(identify));
+    const errors: Record<string, string> = {};
+    missing = missing.filter((endpoint, at) => {
+      const result = results[at]!;
+      if (typeof result === 'string') errors[addressOf(endpoint)] = result;
+      else found.push({ nodeId: result, endpoint });
+      return typeof result === 'string';
+    });
+    checkServers(options, found);
+    found.sort((a, b) => a.nodeId - b.nodeId);
+    if (missing.length === 0) return found;
+    if (needs === 'none' || (needs === 'one' && found.length > 0)) {
+      return found.filter(({ nodeId }) => nodeId !== self.nodeId);
+    }
+    if (logged !== JSON.stringify(errors))
+      log.info({ errors }, `waiting for ${needs} of the controllers in controller.quorum.bootstrap.servers`);
+    logged = JSON.stringify(errors);
+    await pauses.wait(RETRY_BACKOFF_MS);
+  }
+}
+
+const addressOf = ({ host, port }: PeerEndpoint): string => hostAndPort(host, port);
+
+/** A name for several controllers could lead each of them to itself, and each would form a cluster of its own. */
+function checkServers({ self, servers }: VoterDiscovery, found: readonly VoterAddress[]): void {
+  const remedy = 'list every controller with an address of its own, or set controller.quorum.voters';
+  for (const { nodeId, endpoint } of found) {
+    const first = found.find((other) => other.nodeId === nodeId)!.endpoint;
+    if (first !== endpoint) {
+      const cause = `${addressOf(first)} and ${addressOf(endpoint)} in controller.quorum.bootstrap.servers are both node ${nodeId}`;
+      throw new StartupError(cause, remedy);
+    }
+    if (servers.length === 1 && nodeId === self.nodeId && endpoint.host !== self.endpoint.host) {
+      const cause = `${addressOf(endpoint)} in controller.quorum.bootstrap.servers leads to a node with this node's ID, but this node advertises ${addressOf(self.endpoint)}`;
+      throw new StartupError(cause, remedy);
+    }
+  }
+}

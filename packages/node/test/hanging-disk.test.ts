@@ -1,0 +1,131 @@
+// Whole nodes with default settings on simulated ports, whose disks stop responding.
+
+import { expect } from 'chai';
+import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
+import type { NodeId } from '@tidemark/core';
+import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
+import type { Codecs } from '@tidemark/record';
+import { DiskHang, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+
+interface Machine {
+  readonly node: OpenNode;
+  readonly hang: DiskHang;
+  readonly errors: readonly string[];
+}
+
+async function startCluster(count: number, settings = '') {
+  const clock = new SimClock();
+  const network = new SimNetwork({ clock, prng: new SimPrng(2) });
+  const ids = Array.from({ length: count }, (_, at) => at + 1);
+  const voters = ids.map((id) => `${id}@node-${id}:9291`).join(',');
+  const start = async (id: number): Promise<Machine> => {
+    const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
+    const resolved = resolveConfig(brokerConfigs, { file });
+    if (!resolved.ok) throw new RangeError('not a configuration');
+    const hang = new DiskHang();
+    const errors: string[] = [];
+    const peer: Listener = { name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 };
+    const node = await openNode(
+      {
+        clock,
+        prng: new SimPrng(id),
+        disk: new SimDisk({ clock, hang }),
+        directory: '/data',
+        codecs: {} as Codecs,
+        openStore: () => Promise.resolve(new SimKeyValueStore({ clock, hang })),
+        openNetwork: () => network.join(id as NodeId),
+        advertised: [peer],
+        log: { info: () => undefined, warn: () => undefined, error: (_, line) => void errors.push(line) },
+        failure: { isRaised: false, raise: (cause) => expect.fail(String(cause)) },
+        observer: {},
+      },
+      nodeSettings(resolved.config),
+    );
+    return { node, hang, errors };
+  };
+  const machines = await clock.settle(Promise.all(ids.map(start)));
+  await clock.advance(2_000);
+  const controller = (): Machine => machines.find(({ node }) => node.metadata.isActive)!;
+  const fenced = (): readonly number[] =>
+    ids.filter((id) => controller().node.metadata.image.broker(id)!.fenced);
+  return { clock, machines, controller, fenced };
+}
+
+const syncs = (operation: string): boolean => operation === 'sync';
+const noClients = { stop: () => undefined, drained: () => Promise.resolve() };
+
+describe('a node whose disk hangs', () => {
+  for (const settings of ['', 'broker.unreachable.timeout.ms=0']) {
+    it(`gives up its roles within 10 s although it is idle, and returns (${settings || 'defaults'})`, async () => {
+      const { clock, controller, fenced } = await startCluster(3, settings);
+      const { node, hang, errors } = controller();
+      hang.begin(syncs);
+      await clock.advance(8_000);
+      expect(controller().node).not.to.equal(node);
+      expect(fenced()).to.deep.equal([node.self]);
+      expect(node.broker!.lifecycle.isIsolated).to.equal(true);
+      expect(node.disk.problem).to.match(/the disk of \/data hangs: sync \S+ has not returned for \d+ ms/);
+      expect(errors[0]).to.contain('the disk hangs');
+      await clock.advance(60_000);
+      expect(fenced()).to.deep.equal([node.self]);
+      expect(controller().node.disk.hangingNodes).to.deep.equal([node.self]);
+      hang.release();
+      await clock.advance(8_000);
+      expect(fenced()).to.deep.equal([]);
+      expect(node.broker!.lifecycle.isIsolated).to.equal(false);
+      expect(node.disk.problem).to.equal(undefined);
+      expect(controller().node.disk.hangingNodes).to.deep.equal([]);
+    });
+  }
+
+  it('notices a read that hangs', async () => {
+    const { clock, machines, controller, fenced } = await startCluster(3);
+    const { node, hang } = machines.find((each) => each !== controller())!;
+    const topic = { name: 't', partitionCount: 1, replicationFactor: 3, assignments: [], configs: new Map() };
+    hang.begin((operation) => ['read', 'list', 'stat'].includes(operation));
+    void node.metadata.submit({ type: 'createTopics', topics: [topic], validateOnly: false }, 1_000);
+    await clock.advance(8_000);
+    expect(fenced()).to.deep.equal([node.self]);
+  });
+
+  for (const count of [1, 2, 3]) {
+    it(`reports it, but keeps its roles if none of ${count} nodes could take over`, async () => {
+      const { clock, machines, fenced } = await startCluster(count);
+      const hanging = count === 2 ? machines.slice(1) : machines;
+      for (const { hang } of hanging) {
+        hang.begin(syncs);
+        await clock.advance(300);
+      }
+      await clock.advance(30_000);
+      expect(fenced()).to.deep.equal([]);
+      for (const { node } of hanging) {
+        expect(node.disk.problem).to.contain('hangs');
+        expect(node.broker!.lifecycle.isIsolated).to.equal(false);
+      }
+    });
+  }
+
+  for (const [count, withinMs] of [
+    [3, 1_000],
+    [1, 15_000],
+  ] as const) {
+    it(`gives up its shutdown within ${withinMs} ms in a cluster of ${count}`, async () => {
+      const { clock, controller } = await startCluster(count);
+      const { node, hang } = controller();
+      hang.begin(syncs);
+      await clock.advance(8_000);
+      let cause: unknown;
+      node.close(noClients).catch((thrown: unknown) => (cause = thrown));
+      await clock.advance(withinMs);
+      expect(String(cause)).to.contain('the disk of /data hangs');
+    });
+  }
+
+  it('shuts down cleanly if the disk is only very slow', async () => {
+    const { clock, controller } = await startCluster(1);
+    const { node, hang } = controller();
+    hang.begin(syncs);
+    clock.setTimer(15_000, () => hang.release());
+    await clock.settle(node.close(noClients));
+  });
+});

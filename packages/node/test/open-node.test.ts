@@ -1,0 +1,179 @@
+// A whole node on simulated ports: what it does at startup and shutdown, and in which order.
+
+import { expect } from 'chai';
+import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
+import { decodeUtf8, encodeUtf8, TidemarkError, type NodeId } from '@tidemark/core';
+import { readWholeFile, replaceFile } from '@tidemark/log';
+import { nodeSettings, openNode, StartupError, type NodeFailure, type OpenNode } from '@tidemark/node';
+import { upgradeMetadata } from '@tidemark/quorum';
+import type { Codecs } from '@tidemark/record';
+import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+
+const peer: Listener = { name: 'PEER', kind: 'PEER', host: 'localhost', port: 9291 };
+
+/** One machine. Each `start` runs another process on its disk and store. */
+class Machine {
+  readonly clock = new SimClock();
+  readonly events: string[] = [];
+  readonly failure: { isRaised: boolean; raise: NodeFailure['raise'] } = {
+    isRaised: false,
+    raise: () => (this.failure.isRaised = true),
+  };
+  #disk = new SimDisk({ clock: this.clock });
+  #store = new SimKeyValueStore({ clock: this.clock });
+  readonly #network = new SimNetwork({ clock: this.clock, prng: new SimPrng(2) });
+
+  start(file = ''): Promise<OpenNode> {
+    const resolved = resolveConfig(brokerConfigs, { file });
+    if (!resolved.ok) throw new RangeError('not a configuration');
+    const log = (_fields: object, message: string): void => void this.events.push(message);
+    const ports = {
+      ...{ clock: this.clock, prng: new SimPrng(1), disk: this.#disk, codecs: {} as Codecs },
+      directory: '/data',
+      openStore: () => Promise.resolve(this.#store),
+      openNetwork: () => this.#network.join(1 as NodeId),
+      advertised: [peer],
+      log: { info: () => undefined, warn: log, error: log },
+      failure: this.failure,
+      observer: {
+        onStage: (stage: string) => this.events.push(stage.split(':')[0]!),
+        onMetadata: () => this.events.push('metadata'),
+        onBroker: () => this.events.push('broker'),
+      },
+    };
+    return this.clock.settle(openNode(ports, nodeSettings(resolved.config)));
+  }
+
+  async stop(node: OpenNode): Promise<void> {
+    this.events.length = 0;
+    const isFenced = (): string =>
+      node.metadata.image.broker(node.self)?.fenced === true ? 'fenced' : 'active';
+    const closing = node.close({
+      stop: () => void this.events.push(`stop while ${isFenced()}`),
+      drained: () => {
+        this.events.push('drained');
+        return Promise.resolve();
+      },
+    });
+    await this.clock.settle(closing);
+    this.#store = this.#store.fork('all', new SimPrng(3), { clock: this.clock });
+  }
+
+  async read(name: string): Promise<string> {
+    return decodeUtf8((await this.clock.settle(readWholeFile(this.#disk, name, 4096)))!);
+  }
+
+  write(name: string, text: string): Promise<void> {
+    return this.clock.settle(replaceFile(this.#disk, '.', name, encodeUtf8(text)));
+  }
+
+  get disk(): SimDisk {
+    return this.#disk;
+  }
+
+  get names(): Promise<readonly string[]> {
+    return this.clock.settle(this.#disk.list('.')).then((entries) => entries.map(({ name }) => name));
+  }
+}
+
+describe('a node', () => {
+  it('opens its partitions before it is unfenced, and keeps its identity after a restart', async () => {
+    const machine = new Machine();
+    const first = await machine.start();
+    expect(machine.events).to.deep.equal([
+      'joining the quorum',
+      'metadata',
+      'waiting to be registered with the controller',
+      'broker',
+      'opening the partitions',
+      'catching up with the metadata',
+    ]);
+    const { directoryId } = first.metadata.self;
+    await machine.stop(first);
+    expect(machine.events, 'the controller fenced it before clients were disconnected').to.deep.equal([
+      'stop while fenced',
+      'drained',
+    ]);
+    expect(await machine.names).to.include('.clean-shutdown');
+    const second = await machine.start();
+    expect(second.metadata.self.directoryId).to.equal(directoryId);
+    expect(second.clusterId).to.equal(first.clusterId);
+    expect(second.broker!.epoch).to.be.above(first.broker!.epoch);
+  });
+
+  it('does not transfer its leaderships after a fatal failure', async () => {
+    const machine = new Machine();
+    const node = await machine.start();
+    machine.failure.raise(new TidemarkError('KAFKA_STORAGE_ERROR'), 'a disk failed');
+    await machine.stop(node);
+    expect(machine.events).to.deep.equal(['stop while active', 'drained']);
+  });
+
+  it('notes its metadata.version in the directory, and leaves a directory of a newer version unchanged', async () => {
+    const machine = new Machine();
+    await machine.stop(await machine.start('metadata.version.initial=1'));
+    expect(await machine.read('meta.properties')).to.contain('metadata.version=1\n');
+    const node = await machine.start();
+    expect(node.metadata.image.metadataVersion, 'a restart does not raise the level').to.equal(1);
+    const upgrade = { level: 2, validateOnly: false, timeoutMs: 5_000 };
+    await machine.clock.settle(upgradeMetadata(node.metadata, machine.clock, upgrade));
+    await machine.stop(node);
+    const raised = await machine.read('meta.properties');
+    expect(raised).to.contain('metadata.version=2\n');
+
+    await machine.write('meta.properties', raised.replace('metadata.version=2', 'metadata.version=99'));
+    const error = await machine.start().catch((cause: unknown) => cause);
+    expect((error as Error).message).to.contain('written by a newer version: it has metadata.version 99');
+    expect(await machine.names).to.include('.clean-shutdown');
+  });
+
+  it('does not start if another broker of its host has data but would not run', async () => {
+    const machine = new Machine();
+    await machine.clock.settle(machine.disk.makeDirectory('node.2001'));
+    for (const file of ['', 'host.brokers=2', 'host.brokers=3\nhost.node.id.step=100']) {
+      const error = await machine.start(file).catch((cause: unknown) => cause);
+      expect((error as Error).message).to.contain('/data/node.2001 has the data of node 2001');
+    }
+    expect((await machine.start('host.brokers=3')).self).to.equal(1);
+  });
+
+  it('rejects the directory of another node and leaves it usable', async () => {
+    const machine = new Machine();
+    await machine.stop(await machine.start());
+    const refused = await machine.start('node.id=2').catch((cause: unknown) => cause);
+    expect(refused).to.be.instanceOf(StartupError);
+    expect((refused as Error).message).to.contain('node.id is 2, but the directory /data belongs to node 1');
+    expect((await machine.start()).self).to.equal(1);
+  });
+});
+
+describe('a node with a damaged file', () => {
+  for (const damage of fileDamages) {
+    it(`starts with its identity and metadata, or says why it cannot, if the file is ${damage}`, async () => {
+      const stopped = async (): Promise<{ machine: Machine; directoryId: string }> => {
+        const machine = new Machine();
+        const node = await machine.start();
+        await machine.stop(node);
+        return { machine, directoryId: node.metadata.self.directoryId };
+      };
+      const paths = [...(await stopped()).machine.disk.contents().keys()].filter(
+        (path) => !path.endsWith('/'),
+      );
+      expect(paths).to.include.members(['meta.properties', 'quorum-state-copy', '.clean-shutdown']);
+      for (const path of paths) {
+        const { machine, directoryId } = await stopped();
+        machine.disk.damage(path, damage);
+        // A rejected start must not change the outcome of the next one.
+        const first = await machine.start().catch((cause: unknown) => cause);
+        const started =
+          first instanceof Error ? await machine.start().catch((cause: unknown) => cause) : first;
+        if (path.endsWith('.log') || (path === 'meta.properties' && first instanceof Error)) {
+          expect(started, path).to.be.instanceOf(StartupError);
+          expect(String(started))
+            .to.match(/metadata log|meta\.properties/)
+            .and.to.contain('restore');
+        } else expect(first, path).to.have.nested.property('metadata.self.directoryId', directoryId);
+      }
+    });
+  }
+});

@@ -1,0 +1,60 @@
+// Waits until all brokers have applied the metadata that is committed now, for changes that must be in force when their request returns.
+//
+// Contract: fenced brokers are not waited for. They lead no partition, and apply the change before they can be elected again.
+
+import {
+  failure,
+  isFailure,
+  TidemarkError,
+  type BrokerId,
+  type Clock,
+  type Failure,
+  type NodeId,
+} from '@tidemark/core';
+import type { MetadataNode } from '../metadata-node.ts';
+import { requestKinds } from '../peer/leader-requests.ts';
+
+/** Longer than it takes to fence a broker that has crashed, and shorter than clients wait for a response. */
+const TIMEOUT_MS = 20_000;
+const ATTEMPT_MS = 2_000;
+const RETRY_MS = 100;
+const EMPTY = new Uint8Array(0);
+
+export function serveBrokerBarriers(metadata: MetadataNode): void {
+  metadata.peerRequests.serve(requestKinds.brokerBarrier, async () => {
+    const current = await metadata.readBarrier(ATTEMPT_MS);
+    if (isFailure(current)) throw TidemarkError.from(current);
+    return EMPTY;
+  });
+}
+
+/** Returns REQUEST_TIMED_OUT if a broker has not confirmed it in time, or before `call` is over. Needs the format `shareControls`. */
+export async function awaitBrokers(
+  {
+    self,
+    clock,
+    metadata,
+  }: { readonly self: BrokerId; readonly clock: Clock; readonly metadata: MetadataNode },
+  call: { readonly isOver: boolean },
+): Promise<Failure | undefined> {
+  const endMs = clock.monotonicMs() + TIMEOUT_MS;
+  const awaitNode = async (id: BrokerId): Promise<Failure | undefined> => {
+    while (id === self || metadata.image.broker(id)?.fenced === false) {
+      const result = await (id === self
+        ? metadata.readBarrier(ATTEMPT_MS)
+        : metadata.peerRequests.call(id as number as NodeId, requestKinds.brokerBarrier, EMPTY, ATTEMPT_MS));
+      if (result.ok) break;
+      if (call.isOver || clock.monotonicMs() >= endMs) {
+        const message = `the change is stored, but node ${id} has not confirmed it (${result.message}): repeat the request`;
+        return failure('REQUEST_TIMED_OUT', message);
+      }
+      await new Promise<void>((resolve) => void clock.setTimer(RETRY_MS, resolve));
+    }
+    return undefined;
+  };
+  // This node is first, because it must know all brokers.
+  const failed = await awaitNode(self);
+  if (failed !== undefined) return failed;
+  const others = metadata.image.brokers().filter(({ id }) => id !== self);
+  return (await Promise.all(others.map(({ id }) => awaitNode(id)))).find(isFailure);
+}

@@ -1,0 +1,297 @@
+// A broker's lifecycle with the controller (KIP-631): registration, heartbeats, unfencing and controlled shutdown. Contract: at most one
+// heartbeat is in flight. The last contact is the time at which an answered heartbeat was sent, so this node considers itself isolated no
+// later than the controller considers it dead.
+
+import type { HeartbeatResponse, MetadataImage } from '@tidemark/controller';
+import {
+  Backoff,
+  type BrokerEpoch,
+  failure,
+  type Failure,
+  invariant,
+  isFailure,
+  type Offset,
+  TidemarkError,
+  type Timer,
+} from '@tidemark/core';
+import type { Reachability } from '../peer/reachability.ts';
+import {
+  BrokerRegistration,
+  MAX_RETRY_BACKOFF_MS,
+  type Registration,
+  type RegistrationOptions,
+} from './broker-registration.ts';
+
+export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRetry'> {
+  /** `broker.heartbeat.interval.ms`; must be below the session timeout. */
+  readonly heartbeatIntervalMs: number;
+  /** Whether the broker wants to be fenced for a local reason, e.g. a full disk. Absent: never. */
+  readonly wantsFence?: (() => boolean) | undefined;
+  /** Until when the node had given up its partitions because its disk hung, by the monotonic clock in ms. Absent: it never did. */
+  readonly withdrawnUntilMs?: (() => number) | undefined;
+  /** Whether other nodes answer this one. Absent: only answers of the controller count. */
+  readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
+  /** Called when a request failed and will be retried: on the first failure, when the error changes, and every 10 s. */
+  readonly onRetry: (cause: Failure, doing: 'register' | 'heartbeat') => void;
+  /** Another incarnation has registered, or the broker was removed. This process must end. Called once. */
+  readonly onFenced: (cause: Failure) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+const RETRY_TOLD_EVERY_MS = 10_000;
+/** Minimum delay between two heartbeats when the controller waits for news from this broker, in ms. */
+const PROMPT_HEARTBEAT_MS = 50;
+/** A broker that shuts down stops waiting after the session timeout divided by this number without an answer from the controller. */
+const SILENT_PART_OF_SESSION = 3;
+/** Heartbeat interval while the broker waits to be unfenced or to shut down, in ms. */
+const IMPATIENT_HEARTBEAT_MS = 200;
+
+interface Waiter {
+  readonly resolve: () => void;
+  readonly reject: (cause: TidemarkError) => void;
+}
+
+export class BrokerLifecycle {
+  readonly #options: BrokerLifecycleOptions;
+  readonly #registering: BrokerRegistration;
+  readonly #backoff: Backoff;
+  readonly #waiters: Waiter[] = [];
+  #stopWatching: (() => void) | undefined;
+  #stopListening: (() => void) | undefined;
+  #registration: Registration | undefined;
+  /** Send time of the last answered heartbeat, or of the registration before the first one. */
+  #lastContactMs = -Infinity;
+  #lastSentMs = -Infinity;
+  #timer: Timer | undefined;
+  #inFlight = false;
+  /** News for the controller that the heartbeat in flight does not include. */
+  #hasNews = false;
+  /** The last heartbeat failed. The next one waits for the backoff. */
+  #isFailing = false;
+  #isReady = false;
+  #shutdown: { readonly done: Promise<boolean>; readonly settle: (controlled: boolean) => void } | undefined;
+  #shutdownMs = -Infinity;
+  #told: { readonly error: string; readonly atMs: number } | undefined;
+  #isStarted = false;
+  #isFenced = false;
+  /** `fenced` of the last heartbeat response, which can be newer than the local image. */
+  #isToldFenced = false;
+  #isOver = false;
+
+  constructor(options: BrokerLifecycleOptions) {
+    this.#options = options;
+    this.#backoff = new Backoff(options.prng, options.retryBackoffMs, MAX_RETRY_BACKOFF_MS);
+    const onRetry = (cause: Failure): void => this.#tell(cause, 'register');
+    this.#registering = new BrokerRegistration({ ...options, onRetry });
+  }
+
+  /**
+   * Registers this incarnation and retries until it succeeds. Resolves with the broker epoch once this node's image contains it. Call once.
+   * Rejects with TidemarkError when the cluster rejects the registration permanently, i.e. with any error that is not retriable.
+   * DUPLICATE_BROKER_REGISTRATION is permanent only after the session of an earlier incarnation must have expired.
+   */
+  async register(): Promise<BrokerEpoch> {
+    this.#registration = await this.#registering.run();
+    this.#lastContactMs = this.#registration.contactMs;
+    return this.#registration.epoch;
+  }
+
+  /** Starts the heartbeats. The broker stays fenced until `ready`. Call once, after `register`. */
+  start(): void {
+    invariant(this.#registration !== undefined && !this.#isStarted, 'started once, after it registered');
+    if (this.#isOver) return;
+    this.#isStarted = true;
+    this.#stopWatching = this.#options.metadata.onImage((image) => this.#look(image));
+    // The broker stays isolated until the controller has answered, so send a heartbeat immediately.
+    this.#stopListening = this.#options.reachability?.onReturn(() => this.#prompt(0));
+    this.#schedule(0);
+    this.#look(this.#options.metadata.image);
+  }
+
+  /** Called when the broker's partitions are open and it can be unfenced. */
+  ready(): void {
+    this.#isReady = true;
+    this.#prompt(0);
+  }
+
+  /** Called when the result of `wantsFence` may have changed. */
+  wishesChanged(): void {
+    this.#prompt(0);
+  }
+
+  /** Resolves once this node's image shows the broker unfenced. Rejects with TidemarkError when the lifecycle has ended. */
+  unfenced(): Promise<void> {
+    if (this.#isOver) return Promise.reject(overError());
+    if (this.#isUnfenced(this.#options.metadata.image)) return Promise.resolve();
+    return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
+  }
+
+  /** Send time of the last answered heartbeat, by the monotonic clock in ms. -Infinity before the registration. */
+  get lastContactMs(): number {
+    return this.#lastContactMs;
+  }
+
+  /**
+   * Whether other brokers may lead this broker's partitions, so that it must not acknowledge writes. True if one of these holds:
+   * - The broker is fenced permanently.
+   * - The controller fenced it and the local image does not show it yet, e.g. because the disk has no room for metadata.
+   * - The controller has not answered for a whole session timeout.
+   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not answered since.
+   */
+  get isIsolated(): boolean {
+    const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs } = this.#options;
+    if (withdrawnUntilMs !== undefined && this.#lastContactMs < withdrawnUntilMs()) return true;
+    if (this.#isToldFenced && this.#isUnfenced(metadata.image)) return true;
+    if (this.#isFenced || clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
+    return reachability !== undefined && this.#lastContactMs < reachability.cutOffUntilMs;
+  }
+
+  /**
+   * Requests a controlled shutdown. Resolves with true when the controller has moved all leaderships and the process may end. Resolves with
+   * false after `timeoutMs` or when no controller answers. Stops the heartbeats. Later calls return the same promise.
+   */
+  shutDown(timeoutMs: number): Promise<boolean> {
+    if (this.#shutdown !== undefined) return this.#shutdown.done;
+    if (this.#isOver || !this.#isStarted) return Promise.resolve(false);
+    let resolveDone: (controlled: boolean) => void = () => undefined;
+    const done = new Promise<boolean>((resolve) => (resolveDone = resolve));
+    const deadline = this.#options.clock.setTimer(timeoutMs, () => settle(false));
+    const settle = (controlled: boolean): void => {
+      deadline.cancel();
+      resolveDone(controlled);
+      this.#end(overError());
+    };
+    this.#shutdown = { done, settle };
+    this.#shutdownMs = this.#options.clock.monotonicMs();
+    this.#prompt(0);
+    return done;
+  }
+
+  /** Stops the heartbeats and rejects pending calls. Idempotent. The session then expires on the controller. */
+  close(): void {
+    this.#registering.close();
+    this.#end(overError());
+  }
+
+  #end(cause: TidemarkError): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#timer?.cancel();
+    this.#stopWatching?.();
+    this.#stopListening?.();
+    for (const { reject } of this.#waiters.splice(0)) reject(cause);
+    this.#shutdown?.settle(false);
+  }
+
+  #fence(cause: Failure): void {
+    if (this.#isOver) return;
+    this.#isFenced = true;
+    this.#end(TidemarkError.from(cause));
+    this.#options.onFenced(cause);
+  }
+
+  #look(image: MetadataImage): void {
+    if (this.#isOver) return;
+    const { brokerId } = this.#options.identity;
+    const shown = image.broker(brokerId);
+    if (shown?.epoch !== this.#registration?.epoch) {
+      const what = shown === undefined ? 'was removed from the cluster' : 'was registered by another process';
+      this.#fence(failure('STALE_BROKER_EPOCH', `Broker ${brokerId} ${what}.`));
+      return;
+    }
+    if (this.#isUnfenced(image)) for (const { resolve } of this.#waiters.splice(0)) resolve();
+    // The controller waits for our applied offset before it unfences this broker, and before another broker may shut down.
+    const isAwaited = this.#isReady && shown?.fenced === true;
+    if (isAwaited || image.brokers().some((broker) => broker.inControlledShutdown && !broker.fenced)) {
+      this.#prompt(PROMPT_HEARTBEAT_MS);
+    }
+  }
+
+  #isUnfenced(image: MetadataImage): boolean {
+    const shown = image.broker(this.#options.identity.brokerId);
+    return shown !== undefined && shown.epoch === this.#registration?.epoch && !shown.fenced;
+  }
+
+  /** Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in flight is answered. */
+  #prompt(afterLastMs: number): void {
+    if (this.#isOver || !this.#isStarted) return;
+    if (this.#inFlight) this.#hasNews = true;
+    else if (!this.#isFailing || afterLastMs === 0)
+      this.#schedule(this.#lastSentMs + afterLastMs - this.#options.clock.monotonicMs());
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(Math.max(0, delayMs), () => {
+      this.#beat().catch(this.#options.onFatal);
+    });
+  }
+
+  async #beat(): Promise<void> {
+    const { metadata, clock, requestTimeoutMs } = this.#options;
+    const sentMs = clock.monotonicMs();
+    this.#lastSentMs = sentMs;
+    this.#inFlight = true;
+    this.#hasNews = false;
+    const answer = await metadata.submit(
+      {
+        type: 'heartbeat',
+        brokerId: this.#options.identity.brokerId,
+        brokerEpoch: this.#registration!.epoch,
+        wantFence: !this.#isReady || this.#options.wantsFence?.() === true,
+        wantShutDown: this.#shutdown !== undefined,
+        appliedOffset: (metadata.image.offset + 1) as Offset,
+      },
+      requestTimeoutMs,
+    );
+    this.#inFlight = false;
+    if (this.#isOver) return;
+    if (isFailure(answer)) this.#beatFailed(answer);
+    else this.#beatAnswered(answer, sentMs);
+  }
+
+  #beatFailed(cause: Failure): void {
+    if (cause.error === 'STALE_BROKER_EPOCH' || cause.error === 'BROKER_ID_NOT_REGISTERED') {
+      this.#fence(cause);
+      return;
+    }
+    const { clock, sessionTimeoutMs } = this.#options;
+    const silentMs = clock.monotonicMs() - Math.max(this.#lastContactMs, this.#shutdownMs);
+    if (this.#shutdown !== undefined && silentMs >= sessionTimeoutMs / SILENT_PART_OF_SESSION) {
+      // No controller answers; the controllers may be shutting down too. The next one will move this broker's leaderships.
+      this.#shutdown.settle(false);
+      return;
+    }
+    this.#tell(cause, 'heartbeat');
+    this.#isFailing = true;
+    this.#schedule(Math.min(this.#backoff.next(), this.#options.heartbeatIntervalMs));
+  }
+
+  #beatAnswered(answer: HeartbeatResponse, sentMs: number): void {
+    const { clock, heartbeatIntervalMs } = this.#options;
+    this.#lastContactMs = sentMs;
+    this.#isToldFenced = answer.fenced;
+    this.#isFailing = false;
+    this.#backoff.reset();
+    this.#told = undefined;
+    if (this.#shutdown !== undefined && answer.shouldShutDown) {
+      this.#shutdown.settle(true);
+      return;
+    }
+    const isWaiting = answer.fenced && this.#isReady && this.#options.wantsFence?.() !== true;
+    const paceMs = this.#shutdown === undefined && !isWaiting ? heartbeatIntervalMs : IMPATIENT_HEARTBEAT_MS;
+    const afterMs = this.#hasNews ? PROMPT_HEARTBEAT_MS : Math.min(paceMs, heartbeatIntervalMs);
+    this.#schedule(sentMs + afterMs - clock.monotonicMs());
+  }
+
+  #tell(cause: Failure, doing: 'register' | 'heartbeat'): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const told = this.#told;
+    if (told?.error === cause.error && nowMs - told.atMs < RETRY_TOLD_EVERY_MS) return;
+    this.#told = { error: cause.error, atMs: nowMs };
+    this.#options.onRetry(cause, doing);
+  }
+}
+
+const overError = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'This node is shutting down.');

@@ -1,0 +1,69 @@
+// Executes quorum changes on the quorum leader: adding, removing and updating voters, and transferring leadership. Each call resolves when the change
+// has taken effect, or reports an unknown outcome.
+
+import { Pauses } from '@tidemark/async';
+import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
+import type { VoterChange, VoterUpdate } from '@tidemark/raft';
+import type { AppliedBarriers } from '../applied-barriers.ts';
+import { tooLate } from '../peer/leader-caller.ts';
+import type { RaftQuorum } from '../raft/raft-quorum.ts';
+
+export interface QuorumChangesOptions {
+  readonly self: NodeId;
+  readonly quorum: Pick<RaftQuorum, 'proposeVoters' | 'transferLeadership' | 'term' | 'leader'>;
+  readonly barriers: AppliedBarriers;
+  readonly clock: Clock;
+  /** Delay between two checks, in ms. */
+  readonly retryBackoffMs: number;
+}
+
+type Done = { readonly ok: true } | Failure;
+
+export class QuorumChanges {
+  readonly #options: QuorumChangesOptions;
+  readonly #pauses: Pauses;
+
+  constructor(options: QuorumChangesOptions) {
+    this.#options = options;
+    this.#pauses = new Pauses(options.clock);
+  }
+
+  async changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<Done> {
+    const { clock, quorum, barriers } = this.#options;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    let proposed = quorum.proposeVoters(change);
+    // A new replica may still have to catch up. The sender of an update retries by itself.
+    while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
+      if (this.#pauses.isClosed || change.type === 'update') break;
+      await this.#pauses.wait(this.#options.retryBackoffMs);
+      proposed = quorum.proposeVoters(change);
+    }
+    if (!proposed.ok) return proposed;
+    const endOffset = (proposed.baseOffset + 1) as Offset;
+    if (!(await barriers.reach(endOffset, deadlineMs - clock.monotonicMs()))) return tooLate(timeoutMs);
+    // The log is applied up to this offset. In another term, however, the entry there can be a different one.
+    if (quorum.term === proposed.term) return { ok: true };
+    return failure(
+      'REQUEST_TIMED_OUT',
+      'The leader changed before the change was committed. Run `tidemark quorum status` to see the current voters.',
+    );
+  }
+
+  async transfer(to: NodeId | undefined, timeoutMs: number): Promise<Done> {
+    const { clock, quorum, self, retryBackoffMs } = this.#options;
+    const begun = quorum.transferLeadership(to);
+    if (!begun.ok || to === self) return begun;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    while (clock.monotonicMs() < deadlineMs && !this.#pauses.isClosed) {
+      const { leader } = quorum;
+      if (leader !== undefined && leader.nodeId !== self) return { ok: true };
+      await this.#pauses.wait(retryBackoffMs);
+    }
+    return failure('REQUEST_TIMED_OUT', `No other node became leader within ${Math.round(timeoutMs)} ms.`);
+  }
+
+  /** Ends all waits. */
+  close(): void {
+    this.#pauses.close();
+  }
+}

@@ -1,0 +1,574 @@
+// One node's metadata replica and its client for the active controller. The rest of the node uses it in the same way on voters, observers
+// and the leader: commands go to the active controller, and reads are answered from the local image.
+
+import { duties, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
+import {
+  type BrokerId,
+  failure,
+  type Failure,
+  invariant,
+  isFailure,
+  type NodeId,
+  type Offset,
+  type Term,
+  TidemarkError,
+  type PeerEndpoint,
+} from '@tidemark/core';
+import {
+  isSameReplica,
+  type Entry,
+  type InstallSnapshot,
+  type ReplicaKey,
+  type VoterChange,
+  type VoterSet,
+} from '@tidemark/raft';
+import { AppliedBarriers } from './applied-barriers.ts';
+import { ActiveController } from './controller/active-controller.ts';
+import { ControllerDuties } from './controller/controller-duties.ts';
+import { ControllerRequests, type Forwarded, type ReadBarrier } from './controller/controller-requests.ts';
+import { QuorumChanges } from './controller/quorum-changes.ts';
+import { decodeMetadataBatches } from './metadata-batch.ts';
+import { MetadataCompaction } from './metadata-compaction.ts';
+import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
+import { serveSupportedLevel } from './metadata-upgrade.ts';
+import { BrokerProbe } from './peer/broker-probe.ts';
+import { LeaderCaller, type CallOrigin } from './peer/leader-caller.ts';
+import { serveForwarded, serveLeaderRequests, type ForwardedHandler } from './peer/leader-requests.ts';
+import type { PeerDirectory } from './peer/peer-directory.ts';
+import { defaultPeerRequestLimits, PeerRequests } from './peer/peer-requests.ts';
+import { peerChannels, type PeerChannel, type PeerRouter } from './peer/peer-router.ts';
+import { Reachability } from './peer/reachability.ts';
+import type { MetadataRoom } from './raft/metadata-room.ts';
+import { MetadataState, type ImageListener } from './raft/metadata-state.ts';
+import { checkCluster, openParts, type NodeParts } from './raft/open-parts.ts';
+import type { OpenedReplica } from './raft/open-replica.ts';
+import { RaftQuorum } from './raft/raft-quorum.ts';
+import { SnapshotSender } from './raft/snapshot-sender.ts';
+import { VoterUpdater } from './raft/voter-updater.ts';
+
+export class MetadataNode {
+  readonly self: ReplicaKey;
+  readonly #options: MetadataNodeOptions;
+  readonly #directory: PeerDirectory;
+  readonly #router: PeerRouter;
+  readonly #requests: PeerRequests;
+  readonly #parts: Pick<NodeParts, 'fence' | 'formation'>;
+  readonly #quorum: RaftQuorum;
+  readonly #state: MetadataState;
+  readonly #snapshots: SnapshotSender;
+  readonly #active: ActiveController;
+  readonly #duties: ControllerDuties;
+  readonly #brokerProbe: BrokerProbe;
+  /** Tracks whether this node and other nodes can reach each other. */
+  readonly reachability: Reachability;
+  readonly #compaction: MetadataCompaction;
+  readonly #barriers: AppliedBarriers;
+  readonly #leader: LeaderCaller;
+  readonly #changes: QuorumChanges;
+  readonly #toController: ControllerRequests;
+  /** Undefined on a node without the controller role, which must not vote. */
+  readonly #updater: VoterUpdater | undefined;
+  readonly #room: MetadataRoom;
+  #isClosing = false;
+  #answerForwarded: ForwardedHandler | undefined;
+  #hasFailed = false;
+
+  private constructor(options: MetadataNodeOptions, parts: NodeParts) {
+    const { store, room, opened, router } = parts;
+    this.#room = room;
+    this.self = options.self;
+    this.#options = options;
+    this.#directory = options.directory;
+    this.#router = router;
+    this.#parts = parts;
+    const { clock, prng } = options;
+    // A fatal error stops the replica first, so that it sends nothing more and pending requests are given up.
+    const onFatal = (cause: unknown): void => this.#quorum.fail(cause);
+    this.#quorum = new RaftQuorum({
+      raft: this.#raftOptions(opened),
+      log: options.log,
+      ...{ store, room },
+      channel: parts.fence,
+      clock,
+      listener: {
+        committed: (entries) => this.#committed(entries),
+        install: (snapshot) => this.#install(snapshot),
+        readSnapshot: (read) => this.#snapshots.read(read),
+        roleChanged: () => {
+          this.#active.update();
+          this.#leader.leaderChanged();
+          this.reachability.leaderChanged();
+          if (!this.#quorum.isLeader) this.#snapshots.stop().catch(onFatal);
+        },
+        votersChanged: () => this.#votersChanged(),
+      },
+      onPeer: (replica, endpoint) => this.#directory.heard(replica, endpoint),
+      onFatal: (cause) => {
+        this.#hasFailed = true;
+        this.reachability.end();
+        this.#updater?.close();
+        this.#leader.close();
+        this.#changes.close();
+        this.#barriers.close();
+        options.onFatal(cause);
+      },
+    });
+    const votersAsOf = (offset: Offset): VoterSet => this.#quorum.votersAsOf(offset);
+    this.#state = MetadataState.of(
+      { store, clock, votersAsOf, saveAfterMs: options.saveAfterMs, onFatal },
+      opened.image,
+      opened.base,
+    );
+    this.#snapshots = new SnapshotSender({ state: this.#state, votersAsOf, clock, onFatal });
+    this.#active = new ActiveController({
+      controller: options.controller,
+      quorum: this.#quorum,
+      state: this.#state,
+      clock,
+      prng,
+      maxWaitingCommands: options.maxWaitingCommands,
+      sessionTimeoutMs: options.sessionTimeoutMs,
+      refusedTimeoutMs: options.config.get('broker.refused.timeout.ms'),
+      isReachable: (id, epoch, nowMs) => this.reachability.isReachable(id, epoch, nowMs),
+      self: options.broker,
+      onActive: (isActive) => this.#activated(isActive),
+    });
+    this.#duties = this.#dutiesOf(onFatal);
+    this.#brokerProbe = brokerProbeOf(
+      options,
+      router.channel(peerChannels.brokerProbe),
+      this.#active.sessions,
+    );
+    this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
+    this.#state.onImage((image) => checkCluster(options, image));
+    this.#requests = new PeerRequests({
+      requests: router.channel(peerChannels.request),
+      answers: router.channel(peerChannels.response),
+      clock,
+      prng,
+      limits: defaultPeerRequestLimits,
+      onFatal,
+    });
+    this.#barriers = new AppliedBarriers(clock, () => this.appliedOffset);
+    this.#leader = new LeaderCaller({
+      self: options.self.nodeId,
+      leader: () => this.#quorum.leader?.nodeId,
+      requests: this.#requests,
+      clock,
+      retryBackoffMs: options.retryBackoffMs,
+    });
+    this.#changes = new QuorumChanges({
+      self: options.self.nodeId,
+      quorum: this.#quorum,
+      barriers: this.#barriers,
+      clock,
+      retryBackoffMs: options.retryBackoffMs,
+    });
+    this.#toController = new ControllerRequests({
+      ...{ leader: this.#leader, quorum: this.#quorum, active: this.#active },
+      ...{ changes: this.#changes, barriers: this.#barriers },
+      node: this,
+      clock,
+      prng,
+    });
+    this.#serveOthers();
+    this.#compaction = new MetadataCompaction({
+      state: this.#state,
+      log: options.log,
+      quorum: this.#quorum,
+      clock,
+      everyBytes: options.snapshotEveryBytes,
+      everyMs: options.snapshotEveryMs,
+      onFatal,
+    });
+    this.#updater = options.isController ? this.#updaterOf(onFatal) : undefined;
+    this.#followAddresses();
+  }
+
+  /**
+   * Opens the replica and joins the quorum. Stays pending while an initial formation waits for other nodes. Rejects with TidemarkError when
+   * the data on disk is unreadable, inconsistent or belongs to another quorum.
+   */
+  static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
+    /** Contains the node once it is constructed. */
+    const opening: { node?: MetadataNode } = {};
+    const parts = await openParts(options, () => {
+      if (opening.node !== undefined) opening.node.#roomLost();
+    });
+    const node = new MetadataNode(options, parts);
+    opening.node = node;
+    parts.formation.formed(() => node.#quorum.voters);
+    options.network.onRefused?.((peer) => node.#refused(peer));
+    parts.fence.start(node.#quorum);
+    node.#quorum.start(parts.isFirstStart);
+    return node;
+  }
+
+  /** The image with all metadata that is committed and applied on this node. */
+  get image(): MetadataImage {
+    return this.#state.image;
+  }
+
+  /** Everything below this offset is applied on this node. */
+  get appliedOffset(): Offset {
+    return this.#state.position.endOffset;
+  }
+
+  /** Calls the listener after every change of the image, in order. Returns an unsubscribe function. */
+  onImage(listener: ImageListener): () => void {
+    return this.#state.onImage(listener);
+  }
+
+  get isActive(): boolean {
+    return this.#active.isActive;
+  }
+
+  /** Broker sessions of the active controller. Meaningless on other nodes. */
+  get sessions(): ActiveController['sessions'] {
+    return this.#active.sessions;
+  }
+
+  /** The quorum leader as far as this node knows. Cheaper than `quorum`. */
+  get leader(): ReplicaKey | undefined {
+    return this.#quorum.leader;
+  }
+
+  /** The quorum's term as far as this node knows. */
+  get term(): Term {
+    return this.#quorum.term;
+  }
+
+  get quorum(): QuorumStatus {
+    return {
+      ...this.#quorum.status,
+      appliedOffset: this.appliedOffset,
+      snapshotOffset: this.#state.savedPosition.endOffset,
+    };
+  }
+
+  /**
+   * Defined while this controller waits for its vote: the voter with its node id has another directory, in the voters in effect or in the
+   * committed ones. The value is the reason why the vote has not moved yet.
+   */
+  get missingVote(): Failure | undefined {
+    const isMissingIn = (voters: VoterSet): boolean =>
+      voters.some((voter) => voter.nodeId === this.self.nodeId && !isSameReplica(voter, this.self));
+    const committed = this.#quorum.votersAsOf(this.appliedOffset);
+    return isMissingIn(committed) || isMissingIn(this.#quorum.voters) ? this.#updater?.lastError : undefined;
+  }
+
+  /** A channel for another protocol between the nodes, over the same network. */
+  peerChannel(kind: number): PeerChannel {
+    return this.#router.channel(kind);
+  }
+
+  /** Requests to other nodes. Their kinds are in `leader-requests.ts`. */
+  get peerRequests(): Pick<PeerRequests, 'call' | 'serve'> {
+    return this.#requests;
+  }
+
+  addressOf(node: NodeId): PeerEndpoint | undefined {
+    return this.#directory.addressOf(node);
+  }
+
+  /** Submits a command to the controller on this node, without forwarding. For the active controller's own duties. */
+  submitHere<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure> {
+    return this.#active.submit(command);
+  }
+
+  /**
+   * Submits a command to the active controller on any node and resolves once it is committed. If the controller changes, the command is
+   * sent to the next one if it was certainly not executed or is idempotent. Besides the command's own errors: NOT_CONTROLLER,
+   * NETWORK_EXCEPTION and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown). The command is not sent
+   * again once `origin` is over.
+   */
+  submit<C extends ControllerCommand>(
+    command: C,
+    timeoutMs: number,
+    origin?: CallOrigin,
+  ): Promise<ResponseTo<C> | Failure> {
+    return this.#toController.submit(command, timeoutMs, origin);
+  }
+
+  /**
+   * Resolves once `image` contains everything that was committed in the quorum at the time of the call. Same errors as `submit`, and safe
+   * to retry.
+   */
+  readBarrier(timeoutMs: number): Promise<ReadBarrier | Failure> {
+    return this.#toController.readBarrier(timeoutMs);
+  }
+
+  /**
+   * Adds or removes one voter and resolves once the change is committed. Fails with INVALID_REQUEST or REPLICA_NOT_AVAILABLE if the change
+   * is not possible.
+   */
+  changeVoters(change: VoterChange, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
+    return this.#toController.changeVoters(change, timeoutMs);
+  }
+
+  /** Resolves once another node leads, or fails after the timeout. `to` undefined selects the most up-to-date voter. */
+  transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
+    return this.#toController.transferLeadership(to, timeoutMs);
+  }
+
+  /** Called repeatedly while this node's disk hangs. If the node leads the quorum, it hands over to `successor`, if there is one. */
+  diskHangs(successor: NodeId | undefined): void {
+    this.#quorum.diskHangs(successor);
+  }
+
+  /** If this node is the active controller, fences the broker now. Its heartbeats do not count for the next `forMs`. */
+  brokerWithdrew(broker: BrokerId, forMs: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.reachability.exclude(broker, nowMs + forMs);
+    if (this.isActive && this.sessions.end(broker, nowMs)) this.#duties.hurry();
+  }
+
+  /** Registers the handler for client requests that other nodes forward to this one while it leads. Call once. */
+  serveForwarded(answer: ForwardedHandler): void {
+    this.#answerForwarded = answer;
+    serveForwarded(this.#requests, answer);
+  }
+
+  /**
+   * Forwards a client request to the leader on any node (like Kafka's envelope, KIP-590). Only for reads, because it retries. Same errors
+   * as `submit`, all safe to retry, and UNSUPPORTED_VERSION if the leader does not know the method.
+   */
+  forward(method: string, request: Uint8Array, timeoutMs: number): Promise<Forwarded | Failure> {
+    return this.#toController.forward(method, request, timeoutMs, () => this.#answerHere(method, request));
+  }
+
+  /** Answers a forwarded request if this node has become the leader in the meantime. */
+  async #answerHere(method: string, request: Uint8Array): Promise<Forwarded | Failure> {
+    const answer = this.#answerForwarded;
+    if (answer === undefined) return failure('NOT_CONTROLLER', 'This node is starting.');
+    try {
+      return { ok: true, response: await answer(method, request) };
+    } catch (error) {
+      if (error instanceof TidemarkError) return failure(error.error, error.message);
+      throw error;
+    }
+  }
+
+  /** Stores the applied image durably and removes log that is no longer needed. */
+  compact(): Promise<void> {
+    return this.#compaction.run();
+  }
+
+  /**
+   * Stops deciding commands, answers those already decided and leaves the quorum. Rejects when the image cannot be stored; nothing is lost
+   * then because the log contains it. The caller closes the store, log and network.
+   */
+  async close(): Promise<void> {
+    this.#parts.formation.close();
+    this.#updater?.close();
+    this.#duties.deactivate();
+    this.#brokerProbe.end();
+    this.reachability.end();
+    this.#isClosing = true;
+    if (this.#room.isFull) this.#roomLost();
+    // A leader without a majority resigns after a while and gives up pending commands, so this terminates.
+    await this.#active.close();
+    this.#requests.close();
+    this.#leader.close();
+    this.#changes.close();
+    await this.#compaction.close();
+    await this.#quorum.close();
+    this.#room.close();
+    await this.#parts.fence.close();
+    this.#barriers.close();
+    await this.#snapshots.stop();
+    // After a failure the image may be wrong and must not be saved.
+    await this.#state.close(!this.#hasFailed);
+  }
+
+  /** A closing replica does not wait for disk space, because data that is not on disk was not acknowledged. */
+  #roomLost(): void {
+    if (!this.#isClosing) {
+      this.#quorum.roomLost();
+      return;
+    }
+    this.#quorum.leave();
+    this.#room.close();
+  }
+
+  /** Registers the handlers for requests of other nodes. */
+  #serveOthers(): void {
+    const active = this.#active;
+    serveSupportedLevel(this.#requests);
+    serveLeaderRequests(this.#requests, this.#options.clock, {
+      get term() {
+        return active.term;
+      },
+      submit: (command) => this.#active.submit(command),
+      readIndex: () => this.#quorum.readIndex(),
+      changeVoters: (change, timeoutMs) => this.#changes.changeVoters(change, timeoutMs),
+      transfer: (to, timeoutMs) => this.#changes.transfer(to, timeoutMs),
+    });
+  }
+
+  #followAddresses(): void {
+    this.#directory.ignoreDuplicates((replica) => this.#quorum.isDuplicate(replica));
+    this.#state.onImage(() => this.#updateAddresses());
+    this.#updateAddresses();
+  }
+
+  #votersChanged(): void {
+    this.#updateAddresses();
+    this.#updater?.check();
+  }
+
+  #updateAddresses(): void {
+    this.#directory.update({ voters: this.#quorum.voters, image: this.image });
+  }
+
+  #updaterOf(onFatal: (cause: unknown) => void): VoterUpdater {
+    const { endpoint, clock, timing } = this.#options;
+    const self = { ...this.self, endpoint };
+    return new VoterUpdater({
+      self,
+      voters: () => this.#quorum.voters,
+      send: () => this.#toController.updateVoter(self),
+      clock,
+      backoffMs: timing.heartbeatIntervalMs,
+      onFatal,
+    });
+  }
+
+  #dutiesOf(onFatal: (cause: unknown) => void): ControllerDuties {
+    const { config, clock, prng, onDutyFailed } = this.#options;
+    return new ControllerDuties({
+      duties,
+      config,
+      sessions: this.#active.sessions,
+      image: () => this.#active.pendingImage,
+      onImage: (listener) => this.#state.onImage(listener),
+      submit: (command) => this.#active.submit(command),
+      clock,
+      prng,
+      onFailure: (command, cause) => onDutyFailed?.(command, cause),
+      onFatal,
+    });
+  }
+
+  #reachabilityBy(channel: PeerChannel): Reachability {
+    const { config, clock, sessionTimeoutMs, broker } = this.#options;
+    const reachability = new Reachability({
+      clock,
+      channel,
+      timeoutMs: config.get('broker.unreachable.timeout.ms'),
+      sessionTimeoutMs,
+      broker,
+      image: () => this.image,
+      leader: () => this.#quorum.leader?.nodeId,
+      voters: () => this.#quorum.voters,
+      isActive: () => this.#active.isActive,
+      onUnreachable: (id) => this.#unreachable(id),
+    });
+    this.#state.onImage(() => reachability.changed());
+    return reachability;
+  }
+
+  #raftOptions({ hardState, voters, base, log }: OpenedReplica) {
+    const { self, endpoint, prng, timing, limits, configuredVoters, preferredLeader, observer } =
+      this.#options;
+    return {
+      self,
+      endpoint,
+      prng,
+      timing,
+      limits,
+      hardState: hardState ?? { term: 0 as Term, vote: undefined },
+      voters,
+      log: { base, ...log },
+      bootstrapNodes: configuredVoters.map(({ nodeId }) => nodeId),
+      preferredLeader,
+      observer,
+    };
+  }
+
+  #activated(isActive: boolean): void {
+    const { clock, clusterId, onActive, onDutyFailed } = this.#options;
+    if (!isActive) {
+      this.#duties.deactivate();
+      this.#brokerProbe.end();
+    } else {
+      this.#duties.activate(clock.monotonicMs());
+      this.#brokerProbe.begin();
+      if (this.image.clusterId === '') {
+        // A new cluster first commits its cluster id.
+        const command = { type: 'registerCluster', clusterId } as const;
+        void this.#active.submit(command).then((answer) => {
+          if (isFailure(answer)) onDutyFailed?.(command, answer);
+        });
+      }
+    }
+    onActive?.(isActive);
+  }
+
+  /**
+   * A peer refused a connection. The active controller applies this to the broker's session. Another voter only records it, because it may
+   * become the next active controller after the current one is lost.
+   */
+  #refused(peer: NodeId): void {
+    const { clock, onRefused } = this.#options;
+    const nowMs = clock.monotonicMs();
+    this.#quorum.peerRefused(peer);
+    const broker = peer as number as BrokerId;
+    if (!this.#active.isActive) {
+      this.#active.refusals.add(broker, nowMs);
+      return;
+    }
+    if (!this.#active.sessions.refused(broker, nowMs)) return;
+    // A broker that shut down cleanly is already fenced.
+    if (this.#active.pendingImage.broker(broker)?.fenced !== false) return;
+    onRefused?.(broker);
+    this.#duties.hurry();
+  }
+
+  /** Called repeatedly until the image shows the broker as fenced. */
+  #unreachable(broker: BrokerId): void {
+    if (!this.#active.sessions.end(broker, this.#options.clock.monotonicMs())) return;
+    this.#options.onUnreachable?.(broker);
+    this.#duties.hurry();
+  }
+
+  #committed(entries: readonly Entry[]): void {
+    for (const { kind, payload, baseOffset, endOffset, term } of entries) {
+      const position = { endOffset, term };
+      if (kind === 'data') {
+        const decoded = decodeMetadataBatches(payload, baseOffset);
+        if (!decoded.ok) throw TidemarkError.from(decoded);
+        invariant(baseOffset + decoded.records.length === endOffset, 'an entry is as wide as its records');
+        this.#state.apply(baseOffset, position, decoded.records, this.#active.imageAfter(baseOffset));
+      } else this.#state.apply(baseOffset, position, []);
+      this.#active.applied(endOffset);
+      this.#compaction.applied(payload.length);
+    }
+    this.#barriers.pass();
+  }
+
+  async #install(snapshot: InstallSnapshot): Promise<void> {
+    await this.#state.install(snapshot);
+    this.#active.update();
+    this.#barriers.pass();
+  }
+}
+
+/**
+ * BrokerProbe twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
+ * report refused connections.
+ */
+function brokerProbeOf(
+  { config, clock, network }: MetadataNodeOptions,
+  channel: PeerChannel,
+  sessions: ActiveController['sessions'],
+): BrokerProbe {
+  const refusedMs = config.get('broker.refused.timeout.ms');
+  const silentMs = config.get('broker.heartbeat.interval.ms') * 1.5;
+  return new BrokerProbe({
+    clock,
+    channel,
+    intervalMs: refusedMs === 0 || network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
+    silent: (nowMs) => sessions.silent(nowMs, silentMs),
+  });
+}

@@ -1,0 +1,116 @@
+// Raises the cluster's `metadata.version` if every voter and every registered broker supports the new level.
+//
+// Nodes report their highest level when it is needed instead of storing it in the metadata log. A stored level would outlive a rollback,
+// because the previous version cannot withdraw it.
+
+import { FieldReader, FieldWriter, integer, MalformedRecord } from '@tidemark/codec';
+import {
+  failure,
+  isFailure,
+  METADATA_VERSION,
+  METADATA_VERSION_LEVEL,
+  type Clock,
+  type Failure,
+  type NodeId,
+} from '@tidemark/core';
+import type { MetadataNode } from './metadata-node.ts';
+import type { CallOrigin } from './peer/leader-caller.ts';
+import { requestKinds } from './peer/leader-requests.ts';
+
+export type UpgradingNode = Pick<
+  MetadataNode,
+  'self' | 'image' | 'quorum' | 'peerRequests' | 'readBarrier' | 'submit'
+>;
+
+export interface UpgradeRequest {
+  readonly level: number;
+  /** Check everything, but change nothing. */
+  readonly validateOnly: boolean;
+  readonly timeoutMs: number;
+}
+
+interface NodeLevel {
+  readonly nodeId: NodeId;
+  /** The highest level that the node supports. Undefined if it did not respond. */
+  readonly highestLevel: number | undefined;
+}
+
+/** How long a node may take to report its level, in ms. At most half of the request's time is used. */
+const REPORT_TIMEOUT_MS = 5_000;
+const levelCodec = integer<number>(2 ** 15 - 1);
+
+/** Reports this node's highest level to other nodes. Call once. */
+export function serveSupportedLevel(requests: UpgradingNode['peerRequests']): void {
+  requests.serve(requestKinds.supportedLevel, () => {
+    const writer = new FieldWriter();
+    levelCodec.write(writer, METADATA_VERSION_LEVEL);
+    return Promise.resolve(writer.finish());
+  });
+}
+
+/**
+ * Runs on any node. Errors: INVALID_UPDATE_VERSION if the level is lower than the current one or a node does not support it,
+ * FEATURE_UPDATE_FAILED if a node did not respond or has just restarted, and those of `MetadataNode.submit`.
+ */
+export async function upgradeMetadata(
+  node: UpgradingNode,
+  clock: Clock,
+  { level, validateOnly, timeoutMs }: UpgradeRequest,
+  origin?: CallOrigin,
+): Promise<{ readonly previousLevel: number } | Failure> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const leftMs = (): number => deadlineMs - clock.monotonicMs();
+  const barrier = await node.readBarrier(timeoutMs);
+  if (isFailure(barrier)) return barrier;
+  const { image, quorum } = node;
+  // The active controller may not know the command yet.
+  if (level === image.metadataVersion) return { previousLevel: level };
+  const brokers = image.brokers().map(({ id, epoch }) => ({ brokerId: id, brokerEpoch: epoch }));
+  const ids = new Set([
+    ...quorum.voters.map(({ nodeId }) => nodeId),
+    ...brokers.map(({ brokerId }) => brokerId as number as NodeId),
+  ]);
+  const reportMs = Math.min(REPORT_TIMEOUT_MS, leftMs() / 2);
+  const checked = level > image.metadataVersion ? [...ids].sort((a, b) => a - b) : [];
+  const nodes = await Promise.all(
+    checked.map(async (nodeId) => ({ nodeId, highestLevel: await highestLevelOf(node, nodeId, reportMs) })),
+  );
+  const command = { type: 'raiseMetadataVersion', level, brokers, validateOnly } as const;
+  return obstacleTo(level, nodes) ?? node.submit(command, leftMs(), origin);
+}
+
+async function highestLevelOf(
+  { self, peerRequests }: UpgradingNode,
+  nodeId: NodeId,
+  timeoutMs: number,
+): Promise<number | undefined> {
+  if (nodeId === self.nodeId) return METADATA_VERSION_LEVEL;
+  const response = await peerRequests.call(nodeId, requestKinds.supportedLevel, new Uint8Array(0), timeoutMs);
+  // Versions that support only level 1 do not know the request.
+  if (!response.ok) return response.error === 'UNSUPPORTED_VERSION' ? 1 : undefined;
+  try {
+    return levelCodec.read(new FieldReader(response.body));
+  } catch (error) {
+    if (error instanceof MalformedRecord) return undefined;
+    throw error;
+  }
+}
+
+function obstacleTo(level: number, nodes: readonly NodeLevel[]): Failure | undefined {
+  const outdated = nodes.filter(({ highestLevel = level }) => highestLevel < level);
+  if (outdated.length > 0) {
+    const levels = outdated.map(
+      ({ nodeId, highestLevel }) => `node ${nodeId} supports up to ${highestLevel!}`,
+    );
+    return failure(
+      'INVALID_UPDATE_VERSION',
+      `${METADATA_VERSION} cannot be raised to ${level}: ${levels.join(', ')}. Upgrade all nodes first.`,
+    );
+  }
+  const silent = nodes.filter(({ highestLevel }) => highestLevel === undefined);
+  if (silent.length === 0) return undefined;
+  return failure(
+    'FEATURE_UPDATE_FAILED',
+    `${METADATA_VERSION} cannot be raised to ${level}: there is no response from ${silent.map(({ nodeId }) => `node ${nodeId}`).join(', ')}. Start all nodes with the new version. Remove a node that is gone for good with \`tidemark cluster unregister\` and \`tidemark quorum remove-voter\`.`,
+  );
+}

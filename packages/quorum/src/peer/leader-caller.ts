@@ -1,0 +1,177 @@
+// Sends requests to the quorum leader, whether it is this node, another one or temporarily unknown. Contract: every call settles by its
+// deadline. It is retried only if nothing happened or if it is idempotent.
+
+import { Pauses } from '@tidemark/async';
+import { MalformedRecord } from '@tidemark/codec';
+import {
+  type Clock,
+  failure,
+  type Failure,
+  isFailure,
+  MAX_TIMER_MS,
+  type NodeId,
+  type Timer,
+} from '@tidemark/core';
+import type { PeerAnswer, PeerRequests } from './peer-requests.ts';
+
+export interface LeaderCallerOptions {
+  readonly self: NodeId;
+  /** The current leader as far as this node knows. */
+  readonly leader: () => NodeId | undefined;
+  readonly requests: Pick<PeerRequests, 'call'>;
+  readonly clock: Clock;
+  /** Delay between two attempts, in ms. */
+  readonly retryBackoffMs: number;
+}
+
+/** The request of a client for which the leader is called. */
+export interface CallOrigin {
+  /** True if the client has disconnected or given up. */
+  readonly isOver: boolean;
+}
+
+export interface LeaderCall<R> {
+  /** There are no more attempts once it is over. They could undo what the client has requested since, perhaps from another node. */
+  readonly origin?: CallOrigin | undefined;
+  /** Timeout of one attempt in ms. Absent: all remaining time. */
+  readonly attemptMs?: number;
+  /** Handles the request if this node is the leader. */
+  readonly here: (timeoutMs: number) => Promise<R | Failure>;
+  readonly kind: number;
+  readonly body: () => Uint8Array;
+  /** Throws MalformedRecord. */
+  readonly read: (body: Uint8Array) => R | Failure;
+  /**
+   * What to do when the outcome of an attempt is unknown. 'repeat': retry, for idempotent requests. A function determines the outcome: it
+   * returns the response if the request was executed, 'repeat' if it was not and will not be, and undefined if that is unknown. Absent: the
+   * caller gets REQUEST_TIMED_OUT.
+   */
+  readonly inDoubt?: 'repeat' | ((timeoutMs: number) => Promise<R | 'repeat' | undefined>);
+}
+
+/** Timeout of one attempt of a read, after which it is sent again, in ms. The network can lose messages. */
+export const READ_ATTEMPT_MS = 1_000;
+/** How long to wait for the response of a replaced leader, in ms. */
+const REPLACED_MS = 200;
+
+export class LeaderCaller {
+  readonly #options: LeaderCallerOptions;
+  readonly #pauses: Pauses;
+  /** Callbacks of calls that wait for another node. */
+  readonly #watches = new Set<() => void>();
+
+  constructor(options: LeaderCallerOptions) {
+    this.#options = options;
+    this.#pauses = new Pauses(options.clock);
+  }
+
+  /** Sends the request to the leader and retries until the timeout, as far as that is safe. */
+  async call<R extends object>(timeoutMs: number, call: LeaderCall<R>): Promise<R | Failure> {
+    const { clock, retryBackoffMs } = this.#options;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    /** Set when the outcome of an earlier attempt is unknown. "Nothing happened" is then no longer a valid answer. */
+    let doubt: Failure | undefined;
+    for (;;) {
+      const leftMs = deadlineMs - clock.monotonicMs();
+      const answer = await this.#ask(call, Math.min(leftMs, call.attemptMs ?? leftMs));
+      if (!isFailure(answer)) return answer;
+      if (answer.error === 'REQUEST_TIMED_OUT') doubt = answer;
+      const isOver = this.#pauses.isClosed || deadlineMs - clock.monotonicMs() <= retryBackoffMs;
+      if (isOver || !(isHarmless(answer) || answer === doubt)) return doubt ?? answer;
+      if (doubt !== undefined) {
+        const { inDoubt } = call;
+        const found =
+          typeof inDoubt === 'function' ? await inDoubt(deadlineMs - clock.monotonicMs()) : inDoubt;
+        if (found === undefined) return doubt;
+        if (found !== 'repeat') return found;
+        if (typeof inDoubt === 'function') doubt = undefined;
+      }
+      await this.#pauses.wait(retryBackoffMs);
+      if (call.origin?.isOver === true) return doubt ?? answer;
+    }
+  }
+
+  /** Called when the quorum leader changed or was lost. */
+  leaderChanged(): void {
+    for (const watch of [...this.#watches]) watch();
+  }
+
+  /** Stops retrying. */
+  close(): void {
+    this.#pauses.close();
+  }
+
+  async #ask<R extends object>(
+    { here, kind, body, read }: LeaderCall<R>,
+    leftMs: number,
+  ): Promise<R | Failure> {
+    const { self, requests } = this.#options;
+    const leader = this.#options.leader();
+    if (leader === undefined) {
+      return failure(
+        'NOT_CONTROLLER',
+        'There is no active controller. A majority of the voters must be running.',
+      );
+    }
+    if (leader === self) return this.#inTime(here(leftMs), leftMs);
+    const answer = await this.#unlessReplaced(leader, requests.call(leader, kind, body(), leftMs));
+    if (!answer.ok) return answer;
+    try {
+      return read(answer.body);
+    } catch (error) {
+      if (error instanceof MalformedRecord) return failure('CORRUPT_MESSAGE', `A response ${error.message}.`);
+      throw error;
+    }
+  }
+
+  /** A replaced leader may still answer for a short time. Stop waiting for it after `REPLACED_MS`. */
+  #unlessReplaced(leader: NodeId, work: Promise<PeerAnswer>): Promise<PeerAnswer> {
+    return new Promise((resolve) => {
+      let timer: Timer | undefined;
+      const watch = (): void => {
+        if (timer !== undefined || this.#options.leader() === leader) return;
+        timer = this.#options.clock.setTimer(REPLACED_MS, () => done(replaced));
+      };
+      const done = (answer: PeerAnswer): void => {
+        timer?.cancel();
+        this.#watches.delete(watch);
+        resolve(answer);
+      };
+      this.#watches.add(watch);
+      void work.then(done);
+    });
+  }
+
+  #inTime<R>(work: Promise<R>, timeoutMs: number): Promise<R | Failure> {
+    const { clock } = this.#options;
+    return new Promise((resolve, reject) => {
+      const boundedMs = Math.min(Math.max(0, Math.floor(timeoutMs)), MAX_TIMER_MS);
+      const timer = clock.setTimer(boundedMs, () => resolve(tooLate(timeoutMs)));
+      work.then(
+        (result) => {
+          timer.cancel();
+          resolve(result);
+        },
+        (cause: unknown) => {
+          timer.cancel();
+          reject(cause instanceof Error ? cause : new Error(String(cause)));
+        },
+      );
+    });
+  }
+}
+
+const replaced = failure(
+  'REQUEST_TIMED_OUT',
+  'The active controller changed before it responded. Check the metadata to see whether the command took effect.',
+);
+
+/** Errors after which a request can be sent again because it had no effect. */
+const isHarmless = ({ error }: Failure): boolean =>
+  error === 'NOT_CONTROLLER' || error === 'NETWORK_EXCEPTION';
+
+export const tooLate = (timeoutMs: number): Failure =>
+  failure(
+    'REQUEST_TIMED_OUT',
+    `The operation did not complete within ${Math.round(timeoutMs)} ms. It may still complete later.`,
+  );

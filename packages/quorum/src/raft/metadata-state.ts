@@ -1,0 +1,233 @@
+// The applied metadata of a replica: the current image in memory, and the stored image, which lags behind by a limited time and is used for
+// restarts and snapshots.
+//
+// Contract: `apply` is synchronous and in offset order. Writes to the store are sequential, and each one contains the difference between
+// two images. After a failed write nothing more is written, and the owner is notified.
+
+import { MalformedRecord } from '@tidemark/codec';
+import {
+  applyRecords,
+  ImageLoader,
+  imageWrites,
+  MetadataImage,
+  type MetadataRecord,
+} from '@tidemark/controller';
+import {
+  failure,
+  invariant,
+  TidemarkError,
+  type Clock,
+  type KeyValueEntry,
+  type KeyValueIterator,
+  type Timer,
+} from '@tidemark/core';
+import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
+import { decodeSnapshotPiece, type ImageState, type MetadataStore } from './metadata-store.ts';
+
+export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
+
+export interface MetadataStateOptions {
+  readonly store: MetadataStore;
+  readonly clock: Clock;
+  /** Returns the voters in effect once everything below the offset is applied. */
+  readonly votersAsOf: (offset: LogPosition['endOffset']) => VoterSet;
+  /** Maximum delay before applied metadata is written to the store (not yet synced), in ms. */
+  readonly saveAfterMs: number;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+const LOAD_BYTES = 1024 * 1024;
+
+interface Applied {
+  readonly image: MetadataImage;
+  readonly position: LogPosition;
+}
+
+export class MetadataState {
+  readonly #options: MetadataStateOptions;
+  readonly #listeners = new Set<ImageListener>();
+  #applied: Applied;
+  #saved: Applied;
+  /** Serializes the operations on the store. Rejected after the first failure, which prevents all later operations. */
+  #turn: Promise<void> = Promise.resolve();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  private constructor(options: MetadataStateOptions, loaded: Applied) {
+    this.#options = options;
+    this.#applied = loaded;
+    this.#saved = loaded;
+  }
+
+  /** Loads the stored image. Rejects with TidemarkError when it cannot be read. */
+  static async load(store: MetadataStore, { position }: ImageState): Promise<MetadataImage> {
+    const loader = new ImageLoader();
+    const iterator = store.iterateImage();
+    try {
+      for (
+        let some = await iterator.next(LOAD_BYTES);
+        some.length > 0;
+        some = await iterator.next(LOAD_BYTES)
+      ) {
+        addAll(loader, some);
+      }
+    } finally {
+      await iterator.close();
+    }
+    const image = built(loader);
+    invariant(
+      image.offset < position.endOffset || position.endOffset === 0,
+      'the stored image has its position',
+    );
+    return image;
+  }
+
+  static of(options: MetadataStateOptions, image: MetadataImage, position: LogPosition): MetadataState {
+    return new MetadataState(options, { image, position });
+  }
+
+  /** The image with everything that is applied. */
+  get image(): MetadataImage {
+    return this.#applied.image;
+  }
+
+  /** Everything below this position is applied. */
+  get position(): LogPosition {
+    return this.#applied.position;
+  }
+
+  /** Everything below this position is in the store. */
+  get savedPosition(): LogPosition {
+    return this.#saved.position;
+  }
+
+  /** Calls the listener after every change, in order. Returns an unsubscribe function. */
+  onImage(listener: ImageListener): () => void {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /** `after` is the image with the records applied, if it is already computed. */
+  apply(
+    baseOffset: number,
+    position: LogPosition,
+    records: readonly MetadataRecord[],
+    after?: MetadataImage,
+  ): void {
+    invariant(baseOffset === this.#applied.position.endOffset, 'metadata is applied without a gap', {
+      baseOffset,
+    });
+    const previous = this.#applied.image;
+    const image = after ?? applyRecords(previous, records, baseOffset);
+    this.#applied = { image, position };
+    this.#saveSoon();
+    if (image !== previous) for (const listener of this.#listeners) listener(image, previous);
+  }
+
+  /** Replaces the image with a snapshot. Resolves when it is stored and applied. Rejects when it cannot be read or stored. */
+  install(snapshot: InstallSnapshot): Promise<void> {
+    // Serialized with image writes: a difference to the old image must not be written into the new one.
+    return this.#inTurn(() => this.#install(snapshot));
+  }
+
+  async #install({ snapshot, voters, pieces }: InstallSnapshot): Promise<void> {
+    const loader = new ImageLoader();
+    const entries: KeyValueEntry[] = [];
+    for (const piece of pieces) {
+      const some = decodedPiece(piece);
+      addAll(loader, some);
+      entries.push(...some);
+    }
+    const image = built(loader);
+    const installed: Applied = { image, position: { endOffset: snapshot.endOffset, term: snapshot.term } };
+    await this.#options.store.replaceImage(entries, { position: installed.position, voters });
+    const previous = this.#applied.image;
+    this.#applied = installed;
+    this.#saved = installed;
+    for (const listener of this.#listeners) listener(image, previous);
+  }
+
+  /** Writes the current image to the store. Durable if `sync` is set. */
+  async save(sync: boolean): Promise<void> {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    await this.#inTurn(() => this.#write(sync));
+  }
+
+  /** Like `save` with `sync`. Resolves with the position that is durable. */
+  saveDurably(): Promise<LogPosition> {
+    return this.#inTurn(async () => {
+      await this.#write(true);
+      return this.#saved.position;
+    });
+  }
+
+  /** Opens the newest image in the store as a snapshot and returns its position. The caller closes the iterator. */
+  openSnapshot(): Promise<{ readonly position: LogPosition; readonly entries: KeyValueIterator }> {
+    // Serialized with writes: no other write may happen between writing the image and opening the iterator.
+    return this.#inTurn(async () => {
+      await this.#write(false);
+      return { position: this.#saved.position, entries: this.#options.store.iterateImage() };
+    });
+  }
+
+  /** Resolves when no store operation is in progress. `isSaved`: store the applied image first, and reject if that fails. */
+  async close(isSaved: boolean): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (isSaved) await this.save(true);
+    else await Promise.allSettled([this.#turn]);
+  }
+
+  #saveSoon(): void {
+    if (this.#timer !== undefined || this.#isClosed) return;
+    this.#timer = this.#options.clock.setTimer(this.#options.saveAfterMs, () => {
+      this.#timer = undefined;
+      this.save(false).catch((cause: unknown) => this.#options.onFatal(cause));
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#turn.then(work);
+    this.#turn = done.then(() => undefined);
+    // The caller gets the error from `done`, and later callers get it from `#turn`.
+    this.#turn.catch(() => undefined);
+    return done;
+  }
+
+  async #write(sync: boolean): Promise<void> {
+    const { store, votersAsOf } = this.#options;
+    const next = this.#applied;
+    if (next === this.#saved && !sync) return;
+    const writes = imageWrites(next.image, this.#saved.image);
+    const voters = votersAsOf(next.position.endOffset);
+    await store.saveImage(writes, { position: next.position, voters }, sync);
+    this.#saved = next;
+  }
+}
+
+function addAll(loader: ImageLoader, entries: readonly KeyValueEntry[]): void {
+  for (const entry of entries) {
+    const refused = loader.add(entry);
+    if (refused !== undefined) throw TidemarkError.from(refused);
+  }
+}
+
+function built(loader: ImageLoader): MetadataImage {
+  const result = loader.build();
+  if (result instanceof MetadataImage) return result;
+  throw TidemarkError.from(result);
+}
+
+function decodedPiece(piece: Uint8Array): readonly KeyValueEntry[] {
+  try {
+    return decodeSnapshotPiece(piece);
+  } catch (error) {
+    if (!(error instanceof MalformedRecord)) throw error;
+    throw TidemarkError.from(failure('CORRUPT_MESSAGE', `A metadata snapshot ${error.message}.`));
+  }
+}

@@ -1,0 +1,622 @@
+// Drives one replica of the quorum: passes messages and time to the Raft state machine and processes each `Ready` in the required order
+// (raft/src/ready.ts). Entries are appended immediately, so that several `Ready`s share one sync. Work that depends on the disk is queued
+// separately, so a slow disk does not block messages.
+//
+// A write that fails for lack of space is repeated in order (metadata-room.ts), while a leader transfers its leadership. Any other failed
+// write stops the replica: it does not retry, sends nothing more and calls `onFatal`.
+
+import {
+  failure,
+  invariant,
+  TidemarkError,
+  type Clock,
+  type Failure,
+  type LeaderEpoch,
+  type NodeId,
+  type Offset,
+  type Term,
+  type Timer,
+  type PeerEndpoint,
+} from '@tidemark/core';
+import { DISK_FULL_MESSAGE, saysDiskFull, type PartitionLog } from '@tidemark/log';
+import {
+  decodeMessage,
+  encodeMessage,
+  findVoter,
+  Raft,
+  type Entry,
+  type EntryRead,
+  type LogPosition,
+  type RaftMessage,
+  type RaftOptions,
+  type RaftProposed,
+  type RaftStatus,
+  type Ready,
+  type ReplicaKey,
+  type SnapshotPiece,
+  type SnapshotRead,
+  type VoterChange,
+  type VoterSet,
+  type VoterUpdate,
+} from '@tidemark/raft';
+import type { PeerChannel } from '../peer/peer-router.ts';
+import { entriesOf, entryBatch, entryFault } from './entry-batches.ts';
+import type { MetadataRoom } from './metadata-room.ts';
+import type { MetadataStore } from './metadata-store.ts';
+
+/** The part of a `PartitionLog` opened with `metadataLogConfig` that the quorum uses. */
+export type MetadataLog = Pick<
+  PartitionLog,
+  | 'append'
+  | 'read'
+  | 'flush'
+  | 'truncateTo'
+  | 'truncateFullyAndStartAt'
+  | 'nextOffset'
+  | 'logStartOffset'
+  | 'logEndOffset'
+  | 'sizeBytes'
+  | 'runRetention'
+  | 'checkpoint'
+>;
+
+/** Receives committed entries and events of the quorum. */
+export interface QuorumListener {
+  /** Called synchronously, in offset order, once for each offset. Includes entries of Raft itself. */
+  committed(entries: readonly Entry[]): void;
+  /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */
+  install(snapshot: NonNullable<Ready['install']>): Promise<void>;
+  readSnapshot(read: SnapshotRead): Promise<SnapshotPiece | undefined>;
+  /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
+  roleChanged(): void;
+  /** Called when another voter set took effect, before any message is sent to its voters. */
+  votersChanged(): void;
+}
+
+export interface RaftQuorumOptions {
+  readonly raft: Omit<RaftOptions, 'observer'> & Pick<RaftOptions, 'observer'>;
+  readonly log: MetadataLog;
+  readonly store: MetadataStore;
+  readonly room: Pick<MetadataRoom, 'persist' | 'isFull'>;
+  readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
+  readonly clock: Clock;
+  readonly listener: QuorumListener;
+  /** Called when a replica announced its own address or that of the leader. */
+  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+interface WaitingRead {
+  readonly settle: (answer: { readonly ok: true; readonly offset: Offset } | Failure) => void;
+}
+
+/** With this many `Ready`s waiting for the disk, further ones that only have responses to send are dropped. */
+const MAX_QUEUED_READIES = 1_000;
+
+export class RaftQuorum {
+  readonly #options: RaftQuorumOptions;
+  readonly #raft: Raft;
+  readonly #reads = new Map<number, WaitingRead>();
+  #nextRead = 0;
+  /** A `Ready` is being processed. A term or vote may be waiting for the disk. */
+  #isRunning = false;
+  #run: Promise<void> = Promise.resolve();
+  /** Serializes work that depends on the disk, in the order of the `Ready`s. */
+  #line: Promise<void> = Promise.resolve();
+  #queuedReadies = 0;
+  /** Number of writes queued in `#line`. Later writes must not overtake them. */
+  #waitingWrites = 0;
+  /** Number of queued `Ready`s whose committed entries are applied from the queue. */
+  #unapplied = 0;
+  #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
+  /** Reads in progress for other replicas. */
+  readonly #asides = new Set<Promise<void>>();
+  /** A term or vote is being written to disk. */
+  #isSavingHardState = false;
+  /** The disk hangs during that write. */
+  #isHardStateStuck = false;
+  /** The disk is full, and another voter was asked to take over the leadership. */
+  #isHandingOver = false;
+  #isClosed = false;
+  #hasFailed = false;
+  /** What the listener was last told. */
+  #toldRole:
+    | {
+        readonly role: Raft['role'];
+        readonly term: Term;
+        readonly leader: NodeId | undefined;
+        readonly isServing: boolean;
+      }
+    | undefined;
+  #toldVoters: VoterSet | undefined;
+  #rejected = 0;
+
+  constructor(options: RaftQuorumOptions) {
+    this.#options = options;
+    this.#raft = new Raft(options.raft, options.clock.monotonicMs());
+    options.channel.onMessage(({ from, payload }) => this.#receive(from, payload));
+  }
+
+  /** Starts to participate in the quorum. */
+  start(campaignNow: boolean): void {
+    if (campaignNow) this.#raft.campaignNow(this.#now());
+    this.#kick();
+  }
+
+  get status(): RaftStatus {
+    return this.#raft.status(this.#now());
+  }
+
+  /** Number of rejected messages: unreadable, with a corrupt entry, or with a wrong sender id. */
+  get rejected(): number {
+    return this.#rejected;
+  }
+
+  /** Whether this node leads and its commit offset is current. False after it has left the quorum. */
+  get isServing(): boolean {
+    return !this.#isClosed && this.#raft.isServing;
+  }
+
+  get isLeader(): boolean {
+    return !this.#isClosed && this.#raft.role === 'leader';
+  }
+
+  get term(): Term {
+    return this.#raft.term;
+  }
+
+  get leader(): ReplicaKey | undefined {
+    return this.#raft.leader;
+  }
+
+  /** The leader that this node replaced, and when it was last heard from. */
+  get predecessor(): Raft['predecessor'] {
+    return this.#raft.predecessor;
+  }
+
+  /** The voters in effect. */
+  get voters(): VoterSet {
+    return this.#raft.voters;
+  }
+
+  get logEndOffset(): Offset {
+    return this.#raft.logEndOffset;
+  }
+
+  get logEnd(): LogPosition {
+    return this.#raft.logEnd;
+  }
+
+  /** See `Raft.abandonLogBefore`. */
+  abandonLogBefore(term: Term): void {
+    this.#raft.abandonLogBefore(term, this.#now());
+    this.#kick();
+  }
+
+  votersAsOf(offset: Offset): VoterSet {
+    return this.#raft.votersAsOf(offset);
+  }
+
+  /** See `Raft.isDuplicate`. */
+  isDuplicate(replica: ReplicaKey): boolean {
+    return this.#raft.isDuplicate(replica, this.#now());
+  }
+
+  /** Proposes a batch with `count` records. Takes ownership of `batch`. */
+  propose(batch: Uint8Array, count: number): RaftProposed | Failure {
+    const refused = this.#proposalRefusal();
+    if (refused !== undefined) return refused;
+    const proposed = this.#raft.propose(batch, count, this.#now());
+    this.#kick();
+    return proposed;
+  }
+
+  proposeVoters(change: VoterChange | VoterUpdate): RaftProposed | Failure {
+    const refused = this.#proposalRefusal();
+    if (refused !== undefined) return refused;
+    const proposed = this.#raft.proposeVoters(change, this.#now());
+    this.#kick();
+    return proposed;
+  }
+
+  transferLeadership(to: NodeId | undefined): { readonly ok: true } | Failure {
+    if (this.#isClosed) return stopped();
+    const begun = this.#raft.transferLeadership(to, this.#now());
+    this.#kick();
+    return begun;
+  }
+
+  /** Called when `peer` refused a connection. */
+  peerRefused(peer: NodeId): void {
+    if (this.#isClosed) return;
+    this.#raft.refused(peer, this.#now());
+    this.#kick();
+  }
+
+  /**
+   * Resolves with a commit offset that was current at some time between the call and the response. Errors: NOT_CONTROLLER,
+   * THROTTLING_QUOTA_EXCEEDED.
+   */
+  readIndex(): Promise<{ readonly ok: true; readonly offset: Offset } | Failure> {
+    if (this.#isClosed || this.#isSilenced) return Promise.resolve(stopped());
+    const id = this.#nextRead++;
+    return new Promise((settle) => {
+      this.#reads.set(id, { settle });
+      this.#raft.readIndex(id);
+      this.#kick();
+    });
+  }
+
+  /** Called when everything below `savedOffset` is in a durable snapshot. Removes older log according to the log's retention settings. */
+  async removeOldLog(savedOffset: Offset): Promise<void> {
+    const { log, clock } = this.#options;
+    await log.runRetention(clock.wallMs(), savedOffset);
+    this.#raft.logRemovedBefore(log.logStartOffset);
+    this.#raft.snapshotTaken(savedOffset);
+  }
+
+  /**
+   * Called when the disk is full, repeatedly. A leader cannot apply entries that it cannot persist, so it asks another voter to take over.
+   */
+  roomLost(): void {
+    if (this.#isClosed) return;
+    if (this.#isSilenced) {
+      this.#failLeaderRequests();
+      return;
+    }
+    this.#isHandingOver = this.isLeader && this.#raft.transferLeadership(undefined, this.#now()).ok;
+    this.#kick();
+  }
+
+  /** Called when the disk hangs, repeatedly. A leader asks `successor` to take over, if there is one. */
+  diskHangs(successor: NodeId | undefined): void {
+    if (this.#isClosed) return;
+    this.#isHardStateStuck = this.#isSavingHardState;
+    if (this.#isSilenced) this.#failLeaderRequests();
+    else if (successor !== undefined) this.transferLeadership(successor);
+  }
+
+  /** Fails the requests that wait for this node's leadership, which it may have lost. */
+  #failLeaderRequests(): void {
+    for (const id of [...this.#reads.keys()]) this.#settleRead(id, stopped());
+    this.#options.listener.roleChanged();
+  }
+
+  /** Leaves the quorum and fails pending requests, without waiting for the disk. */
+  leave(): void {
+    if (this.#isClosed) return;
+    this.#stop();
+    this.#options.listener.roleChanged();
+  }
+
+  /** Leaves the quorum. Resolves when writes in progress are finished. */
+  async close(): Promise<void> {
+    this.#stop();
+    await this.#run;
+    await this.#line;
+    await Promise.all(this.#asides);
+  }
+
+  /**
+   * Stops the replica after a fatal error: it sends nothing more, pending requests fail, and `onFatal` is called. Only the first call has
+   * an effect.
+   */
+  fail(cause: unknown): void {
+    if (this.#hasFailed) return;
+    // A write that waited for disk space was given up on close. Nothing was acknowledged based on it.
+    if (this.#isClosed && saysDiskFull(cause)) return;
+    this.#hasFailed = true;
+    this.#stop();
+    this.#options.listener.roleChanged();
+    this.#options.onFatal(cause);
+  }
+
+  #stop(): void {
+    this.#isClosed = true;
+    this.#timer?.timer.cancel();
+    for (const { settle } of this.#reads.values()) settle(stopped());
+    this.#reads.clear();
+  }
+
+  /**
+   * A term or vote cannot be written because the disk is full or hangs. Until it is, this replica must not respond to anything. It also ignores
+   * messages, as if it were disconnected, because the responses would accumulate.
+   */
+  get #isSilenced(): boolean {
+    return this.#isSavingHardState && (this.#isHardStateStuck || this.#options.room.isFull);
+  }
+
+  #proposalRefusal(): Failure | undefined {
+    if (this.#isClosed || this.#isSilenced) return stopped();
+    if (!this.#options.room.isFull || !this.isLeader) return undefined;
+    if (this.#isHandingOver) {
+      return failure(
+        'NOT_CONTROLLER',
+        'The disk of the active controller is full. Another controller is taking over; try again.',
+      );
+    }
+    return failure(
+      'KAFKA_STORAGE_ERROR',
+      'The disk of the active controller is full and no other controller can take over. Free or add disk space, then try again.',
+    );
+  }
+
+  #now(): number {
+    return this.#options.clock.monotonicMs();
+  }
+
+  #receive(from: NodeId, payload: Uint8Array): void {
+    if (this.#isClosed || this.#isSilenced) return;
+    const decoded = decodeMessage(payload);
+    if (!decoded.ok) {
+      this.#rejected += 1;
+      return;
+    }
+    const { message } = decoded;
+    if (message.from.nodeId !== from) {
+      this.#rejected += 1;
+      return;
+    }
+    if (message.type === 'append' && message.entries.some((entry) => entryFault(entry) !== undefined)) {
+      this.#rejected += 1;
+      return;
+    }
+    if (message.type === 'join') this.#options.onPeer(message.from, message.endpoint);
+    if (message.type === 'leaderHint' && message.leader !== undefined && this.leader === undefined) {
+      // The leader may be a voter that was added or has moved since this replica last followed the log.
+      const leader = findVoter(message.voters, message.leader);
+      if (leader !== undefined) this.#options.onPeer(leader, leader.endpoint);
+    }
+    this.#raft.step(message, this.#now());
+    this.#kick();
+  }
+
+  /** Schedules processing of the next `Ready`. Never runs inside a step of the state machine. */
+  #kick(): void {
+    if (this.#isClosed || this.#isRunning) return;
+    this.#isRunning = true;
+    // Deferred, so that inputs of the same turn are processed together.
+    this.#run = Promise.resolve().then(() => this.#takeAll());
+  }
+
+  async #takeAll(): Promise<void> {
+    try {
+      while (!this.#isClosed && this.#raft.hasReady) await this.#serve(this.#raft.takeReady(this.#now()));
+      this.#isRunning = false;
+      this.#arm();
+    } catch (cause) {
+      this.fail(cause);
+    }
+  }
+
+  async #serve(ready: Ready): Promise<void> {
+    if (ready.hardState !== undefined) {
+      this.#isSavingHardState = true;
+      await this.#options.store.saveHardState(ready.hardState);
+      this.#isSavingHardState = false;
+      this.#isHardStateStuck = false;
+    }
+    if (this.#isClosed) return;
+    if (this.#toldVoters !== this.voters) {
+      this.#toldVoters = this.voters;
+      this.#options.listener.votersChanged();
+    }
+    this.#send(ready.messages);
+    this.#tellRole();
+    this.#settleReads(ready);
+    const { committed } = ready;
+    // Committed entries are already on this disk. Apply them immediately, unless earlier ones are still queued.
+    const isNext = this.#waitingWrites === 0 && this.#unapplied === 0;
+    if (committed.length > 0) {
+      if (isNext) this.#options.listener.committed(committed);
+      else this.#unapplied += 1;
+    }
+    const written = this.#write(ready);
+    // A disk may be full or hang for days. Responses that would wait for it are dropped, because the leader will retry.
+    const isBlocked = this.#options.room.isFull || this.#queuedReadies >= MAX_QUEUED_READIES;
+    const isDropped = isBlocked && written === undefined && (isNext || committed.length === 0);
+    if (!isDropped) {
+      this.#queuedReadies += 1;
+      this.#line = this.#line
+        .then(() => written)
+        .catch((cause: unknown) => this.#appendAgain(ready.entries, cause))
+        .then(() => this.#written(ready, isNext))
+        .catch((cause: unknown) => this.fail(cause));
+    }
+    for (const read of ready.reads) this.#readEntries(read);
+    for (const read of ready.snapshotReads) this.#readSnapshot(read);
+  }
+
+  /** Steps 4 and 5 of a `Ready`; step 5 only if its entries are not applied yet. */
+  #written(ready: Ready, isApplied: boolean): void {
+    if (this.#isClosed) return;
+    this.#queuedReadies -= 1;
+    this.#raft.persisted(ready);
+    this.#send(ready.messagesAfterPersist);
+    if (ready.committed.length > 0 && !isApplied) {
+      this.#unapplied -= 1;
+      this.#options.listener.committed(ready.committed);
+    }
+    this.#tellRole();
+    this.#kick();
+  }
+
+  /**
+   * Step 3 of a `Ready`. Appends need not wait for earlier ones to be synced, but only for truncations and for writes queued behind them.
+   */
+  #write(ready: Ready): Promise<void> | undefined {
+    const { install, truncateTo, entries } = ready;
+    const isCut = install !== undefined || truncateTo !== undefined;
+    if (!isCut && entries.length === 0) return undefined;
+    let work: Promise<void>;
+    if (isCut || this.#waitingWrites > 0) {
+      this.#waitingWrites += 1;
+      work = this.#line.then(() => (isCut ? this.#cut(ready) : this.#append(entries)));
+      const over = (): void => {
+        this.#waitingWrites -= 1;
+      };
+      work.then(over, over);
+    } else work = this.#append(entries);
+    // Handled in `#line`.
+    work.catch(() => undefined);
+    return work;
+  }
+
+  async #cut({ install, truncateTo, entries }: Ready): Promise<void> {
+    const { log, listener, room } = this.#options;
+    if (this.#isClosed) return;
+    if (install !== undefined) {
+      // Store the image first. The next start can reset a log that is behind its image, but cannot repair an image that is behind the start
+      // of its log.
+      await listener.install(install);
+      await room.persist(() => log.truncateFullyAndStartAt(install.snapshot.endOffset));
+    }
+    if (truncateTo !== undefined && truncateTo < log.nextOffset) {
+      await room.persist(() => log.truncateTo(truncateTo));
+    }
+    if (entries.length > 0) await this.#append(entries);
+  }
+
+  async #append(entries: readonly Entry[]): Promise<void> {
+    const { log } = this.#options;
+    if (this.#isClosed) return;
+    await Promise.all([...entries.map((entry) => appendEntry(log, entry)), log.flush()]);
+  }
+
+  /**
+   * Runs in order, so that no other entry comes in between. A full disk has reverted all pending appends, and accepts one append at a time.
+   */
+  async #appendAgain(entries: readonly Entry[], cause: unknown): Promise<void> {
+    if (this.#isClosed || !saysDiskFull(cause)) throw cause;
+    const { log, room } = this.#options;
+    this.#waitingWrites += 1;
+    try {
+      for (const entry of entries) {
+        if (entry.baseOffset < log.nextOffset) continue;
+        invariant(entry.baseOffset === log.nextOffset, 'entries before this one are written');
+        await room.persist(() => appendEntry(log, entry));
+      }
+      await log.flush();
+    } finally {
+      this.#waitingWrites -= 1;
+    }
+  }
+
+  #send(messages: readonly RaftMessage[]): void {
+    for (const message of messages) {
+      this.#options.channel.sendPrefixed(message.to.nodeId, encodeMessage(message, 1));
+    }
+  }
+
+  #tellRole(): void {
+    const { role, term, leader, isServing } = this.#raft;
+    const told = this.#toldRole;
+    const isSame =
+      told?.role === role &&
+      told.term === term &&
+      told.leader === leader?.nodeId &&
+      told.isServing === isServing;
+    if (isSame) return;
+    this.#toldRole = { role, term, leader: leader?.nodeId, isServing };
+    this.#options.listener.roleChanged();
+  }
+
+  #settleReads({ confirmedReads, failedReads }: Ready): void {
+    for (const { id, offset } of confirmedReads) this.#settleRead(id, { ok: true, offset });
+    for (const { id, cause } of failedReads) this.#settleRead(id, cause);
+  }
+
+  #settleRead(id: number, answer: { readonly ok: true; readonly offset: Offset } | Failure): void {
+    const read = this.#reads.get(id);
+    this.#reads.delete(id);
+    read?.settle(answer);
+  }
+
+  /** Reads old entries for a replica that has fallen behind, in parallel with other work. Failed reads are retried later. */
+  #readEntries({ to, from, upTo, maxBytes }: EntryRead): void {
+    this.#aside(async () => {
+      const found = await readEntries(this.#options.log, from, upTo, maxBytes);
+      this.#raft.entriesRead(to, from, found.ok ? found.entries : []);
+    });
+  }
+
+  #readSnapshot(read: SnapshotRead): void {
+    this.#aside(async () => {
+      const piece = await this.#options.listener.readSnapshot(read);
+      this.#raft.snapshotPiece(read.to, piece, this.#now());
+    });
+  }
+
+  #aside(work: () => Promise<void>): void {
+    const done = work().then(
+      () => this.#kick(),
+      (cause: unknown) => this.fail(cause),
+    );
+    this.#asides.add(done);
+    void done.then(() => this.#asides.delete(done));
+  }
+
+  /** Keeps one timer for the state machine's next deadline. An early timer is harmless. */
+  #arm(): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#options;
+    const atMs = this.#raft.deadlineMs;
+    if (this.#timer !== undefined && this.#timer.atMs <= atMs) return;
+    this.#timer?.timer.cancel();
+    this.#timer = undefined;
+    if (atMs === Infinity) return;
+    const delayMs = Math.max(0, Math.ceil(atMs - this.#now()));
+    const timer = clock.setTimer(delayMs, () => {
+      this.#timer = undefined;
+      // Armed again once the term or vote is on disk.
+      if (this.#isSilenced) return;
+      this.#raft.tick(this.#now());
+      this.#kick();
+      this.#arm();
+    });
+    this.#timer = { atMs, timer };
+  }
+}
+
+/** Reads complete entries from the log. */
+export async function readEntries(
+  log: Pick<MetadataLog, 'read'>,
+  from: Offset,
+  upTo: Offset,
+  maxBytes: number,
+): Promise<{ readonly ok: true; readonly entries: readonly Entry[] } | Failure> {
+  const read = await log.read(from, { maxBytes, upTo, atLeastOne: true });
+  if (!read.ok) return read;
+  const entries: Entry[] = [];
+  for (const part of read.parts) {
+    const decoded = entriesOf(part);
+    if (!decoded.ok) return decoded;
+    entries.push(...decoded.entries);
+  }
+  invariant(
+    entries.every(({ endOffset }) => endOffset <= upTo),
+    'nothing is read past the end',
+  );
+  return { ok: true, entries };
+}
+
+/**
+ * Resolves when the entry is written. Never throws synchronously: earlier entries are already being written, and the caller must learn
+ * their outcome.
+ */
+function appendEntry(log: Pick<MetadataLog, 'append' | 'nextOffset'>, entry: Entry): Promise<void> {
+  // A full disk reverts pending appends, and the caller learns this slightly later. The log accepts offset gaps because compaction creates
+  // them. Without this check it would accept the following entries, and the replica could never be opened again.
+  if (entry.baseOffset !== log.nextOffset) {
+    return Promise.reject(new TidemarkError('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE));
+  }
+  const { bytes, batches } = entryBatch(entry);
+  const leaderEpoch = entry.term as number as LeaderEpoch;
+  // `RaftLimits` bounds the pending entries. The append is urgent because a rejection, caused by pending writes of other partitions, would
+  // stop the replica.
+  const options = { leaderEpoch, origin: 'follower', handOver: true, isUrgent: true } as const;
+  const appended = log.append(bytes, batches, options);
+  return appended.ok ? appended.written : Promise.reject(TidemarkError.from(appended));
+}
+
+const stopped = (): Failure => failure('NOT_CONTROLLER', 'The quorum on this node is shutting down.');

@@ -1,0 +1,62 @@
+// The history of a quorum's recoveries. `tidemark quorum recover` replaces a quorum by a new one that continues from one copy of the
+// metadata log. Raft's guarantees do not span this step, so every node records which quorum it belongs to.
+
+import { integer, listOf, struct, uuid } from '@tidemark/codec';
+import type { Offset, Term } from '@tidemark/core';
+import { isUpToDate, type LogPosition } from '@tidemark/raft';
+
+export interface Recovery {
+  /** A random UUID. */
+  readonly id: string;
+  /** Wall-clock time in ms, above that of every recovery that the command knew of. The latest recovery wins. */
+  readonly atMs: number;
+  /** The end of the log that was recovered. Later entries of that quorum are lost. */
+  readonly source: LogPosition;
+  /** The first term of the new quorum. It is above `source.term`. */
+  readonly term: Term;
+}
+
+/** Oldest first. Each one continues the quorum of the one before. Empty for a quorum that was never recovered. */
+export type Recoveries = readonly Recovery[];
+
+/** `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to discard that metadata. */
+export type Membership = 'member' | 'excluded' | 'rejoining';
+
+export interface RecoveryState {
+  /** The recoveries that this node's log continues, or will continue once it has a snapshot. */
+  readonly recoveries: Recoveries;
+  readonly membership: Membership;
+}
+
+export const NEVER_RECOVERED: RecoveryState = { recoveries: [], membership: 'member' };
+
+const count = integer<number>(Number.MAX_SAFE_INTEGER);
+const term = integer<Term>(2 ** 31 - 1);
+export const recoveriesCodec = listOf(
+  struct<Recovery>({
+    id: uuid<string>(),
+    atMs: count,
+    source: struct<LogPosition>({ endOffset: integer<Offset>(Number.MAX_SAFE_INTEGER), term }),
+    term,
+  }),
+);
+
+/** Whether the quorum of `a` has replaced that of `b`. */
+export function supersedes(a: Recoveries, b: Recoveries): boolean {
+  const [first, second] = [a.at(-1), b.at(-1)];
+  if (first === undefined || second === undefined) return first !== undefined;
+  return first.atMs === second.atMs ? first.id > second.id : first.atMs > second.atMs;
+}
+
+/** The recoveries that have reached a log that ends at `end`. */
+export function reachedBy(recoveries: Recoveries, end: LogPosition): Recoveries {
+  return recoveries.filter((recovery) => recovery.term <= end.term);
+}
+
+/** Whether the quorum of `next` has everything that can be committed in a log that continues `own` and ends at `end`. */
+export function covers(next: Recoveries, own: Recoveries, end: LogPosition): boolean {
+  const reached = reachedBy(own, end);
+  if (reached.some(({ id }, at) => next[at]?.id !== id)) return false;
+  const successor = next[reached.length];
+  return successor === undefined || isUpToDate(successor.source, end);
+}

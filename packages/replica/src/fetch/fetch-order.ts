@@ -1,0 +1,118 @@
+// Decides in which order a fetch reads its partitions. That is the order of the request (KIP-74), and Kafka's clients rotate it. For readers
+// that always send the same order, the partitions that had to wait for another one come first as soon as the reader has advanced in that one.
+
+import type { Offset } from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+
+/** Maximum number of remembered positions of all readers. Each takes about 300 bytes. Beyond it, the oldest response is forgotten. */
+const MAX_POSITIONS = 50_000;
+/** Only this many responses are found by one position, the latest ones. This limits the work for a request. */
+const MAX_RESPONSES_PER_POSITION = 32;
+
+export interface FetchPosition {
+  readonly partition: Pick<Partition, 'topicId' | 'index' | 'highWatermark'>;
+  readonly offset: Offset;
+}
+
+/** What a response has for one partition that is read at `offset`. */
+export interface FetchTurn extends FetchPosition {
+  readonly nextOffset: Offset;
+  /** It got less than its share; see `keepsTurn`. */
+  readonly isWaiting: boolean;
+}
+
+/** A response in which partitions had to wait. */
+interface Response {
+  readonly sequence: number;
+  /** The partition that came first, and the offset at which it was read. */
+  readonly first: string;
+  readonly firstOffset: Offset;
+  /** Where the reader continues in each partition that was served or had to wait. */
+  readonly next: ReadonlyMap<string, Offset>;
+  /** In the order of reading. */
+  readonly waiting: readonly string[];
+}
+
+const nameOf = ({ partition }: FetchPosition): string => `${partition.topicId}-${partition.index}`;
+const keyOf = (name: string, offset: Offset): string => `${name}@${offset}`;
+
+/**
+ * Requests do not identify their reader, so it is recognized by its positions. Readers can share some of them, so the order always comes from a
+ * single response: the one that has most positions in common with the request.
+ */
+export class FetchOrder {
+  /** Oldest first. */
+  readonly #responses = new Set<Response>();
+  readonly #byPosition = new Map<string, Response[]>();
+  #positionCount = 0;
+  #nextSequence = 0;
+
+  /** Returns the positions of a request in the order in which to read them. */
+  sorted<P extends FetchPosition>(positions: readonly P[]): readonly P[] {
+    if (this.#responses.size === 0 || positions.length < 2) return positions;
+    const matches = this.#matches(positions);
+    if (matches.size === 0) return positions;
+    const offsets = new Map(positions.map((each) => [nameOf(each), each.offset]));
+    const [best] = [...matches]
+      .filter(([{ first, firstOffset }]) => (offsets.get(first) ?? -1) > firstOffset)
+      .sort(([one, oneCount], [other, otherCount]) => otherCount - oneCount || other.sequence - one.sequence);
+    if (best === undefined) return positions;
+    const [previous] = best;
+    // If a position differs, another reader may still need this response.
+    if ([...previous.next].every(([name, offset]) => offsets.get(name) === offset)) this.#forget(previous);
+    const ranks = new Map(previous.waiting.map((name, rank) => [name, rank]));
+    return positions
+      .map((position) => ({ position, rank: ranks.get(nameOf(position)) ?? ranks.size }))
+      .sort((one, other) => one.rank - other.rank)
+      .map(({ position }) => position);
+  }
+
+  /** Records a response. `turns` are the partitions that have records in it or had to wait, in the order of reading. */
+  responded(turns: readonly FetchTurn[]): void {
+    if (!turns.some(({ isWaiting }) => isWaiting)) return;
+    const kept = turns.slice(0, MAX_POSITIONS);
+    const first = kept[0]!;
+    const response: Response = {
+      sequence: this.#nextSequence++,
+      first: nameOf(first),
+      firstOffset: first.offset,
+      next: new Map(kept.map((turn) => [nameOf(turn), turn.nextOffset])),
+      waiting: kept.filter(({ isWaiting }) => isWaiting).map(nameOf),
+    };
+    this.#responses.add(response);
+    this.#positionCount += response.next.size;
+    for (const [name, offset] of response.next) {
+      const key = keyOf(name, offset);
+      const earlier = this.#byPosition.get(key)?.slice(1 - MAX_RESPONSES_PER_POSITION) ?? [];
+      this.#byPosition.set(key, [...earlier, response]);
+    }
+    for (const oldest of this.#responses) {
+      if (this.#positionCount <= MAX_POSITIONS) break;
+      this.#forget(oldest);
+    }
+  }
+
+  /** The responses that lead to some of `positions`, and to how many. */
+  #matches(positions: readonly FetchPosition[]): ReadonlyMap<Response, number> {
+    const matches = new Map<Response, number>();
+    for (const position of positions) {
+      // Most partitions of a fetch have nothing new.
+      if (position.offset >= position.partition.highWatermark) continue;
+      for (const response of this.#byPosition.get(keyOf(nameOf(position), position.offset)) ?? []) {
+        matches.set(response, (matches.get(response) ?? 0) + 1);
+      }
+    }
+    return matches;
+  }
+
+  #forget(response: Response): void {
+    this.#responses.delete(response);
+    this.#positionCount -= response.next.size;
+    for (const [name, offset] of response.next) {
+      const key = keyOf(name, offset);
+      const others = this.#byPosition.get(key)?.filter((each) => each !== response) ?? [];
+      if (others.length > 0) this.#byPosition.set(key, others);
+      else this.#byPosition.delete(key);
+    }
+  }
+}

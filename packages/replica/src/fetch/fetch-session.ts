@@ -1,0 +1,321 @@
+// State of one streaming fetch: its partitions, their positions and the reader's remaining credit in bytes. `next` returns the next push.
+// Partitions are served round-robin. Memory is bounded by the size of one push, and nothing is read without credit.
+//
+// Seek: the reader adds a partition again with a new offset and position id, possibly while a read at the old position is in progress. The
+// entry is replaced, so the result of that read is discarded. Every push carries the position id that it belongs to.
+
+import { type ByteBudget, Pauses } from '@tidemark/async';
+import {
+  type BufferLease,
+  type Clock,
+  type Failure,
+  failure,
+  isFailure,
+  type IsolationLevel,
+  type LeaderEpoch,
+  type Offset,
+  type PartitionIndex,
+  type Timer,
+} from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+import type { FetchOutcome, FetchPartition, PartitionAddress } from '../requests.ts';
+import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
+import type { PartitionWatcher } from './fetch-purgatory.ts';
+import { fetchFailure, keepsTurn, readPartition } from './partition-read.ts';
+
+export interface SessionPartition extends FetchPartition {
+  /** Returned with every push for this position. */
+  readonly positionId: number;
+  /** Default: `read_uncommitted`. */
+  readonly isolationLevel?: IsolationLevel | undefined;
+}
+
+/** Delay before retrying when the memory queue is full. */
+const NO_MEMORY_PAUSE_MS = 100;
+
+/** A partition as named by the client, possibly invalid. */
+export interface WireNamed {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface SessionPush extends Omit<FetchOutcome, keyof WireNamed> {
+  readonly topic: string | undefined;
+  readonly topicId: string | undefined;
+  readonly partition: number;
+  readonly positionId: number;
+}
+
+export interface SessionLimits {
+  /** Maximum bytes per push. */
+  readonly maxBytes: number;
+  /** A push is delayed until this many bytes are readable or `maxWaitMs` has passed. */
+  readonly minBytes: number;
+  readonly maxWaitMs: number;
+}
+
+class Entry implements PartitionWatcher {
+  readonly request: SessionPartition;
+  readonly partition: Partition;
+  readonly #woken: (entry: Entry, bytes: number) => void;
+  offset: Offset;
+  readonly currentLeaderEpoch: LeaderEpoch | undefined;
+
+  constructor(request: SessionPartition, partition: Partition, woken: (entry: Entry, bytes: number) => void) {
+    this.request = request;
+    this.partition = partition;
+    this.offset = request.fetchOffset;
+    this.currentLeaderEpoch = request.currentLeaderEpoch;
+    this.#woken = woken;
+    partition.watch(this);
+  }
+
+  progressed(bytes: number): void {
+    if (!this.#isCommitted) this.#woken(this, bytes);
+  }
+
+  stabilized(bytes: number): void {
+    if (this.#isCommitted) this.#woken(this, bytes);
+  }
+
+  /** Whether there is data to read. */
+  get isBehind(): boolean {
+    const { lastStableOffset, highWatermark } = this.partition;
+    return this.offset < (this.#isCommitted ? lastStableOffset : highWatermark);
+  }
+
+  get #isCommitted(): boolean {
+    return this.request.isolationLevel === 'read_committed';
+  }
+
+  disturbed(): void {
+    this.#woken(this, Infinity);
+  }
+}
+
+export class FetchSession {
+  readonly #find: (address: PartitionAddress) => Partition | Failure;
+  readonly #clock: Clock;
+  readonly #responses: ByteBudget;
+  readonly #maxPartitions: number;
+  readonly #readBarrier: ReadBarrier;
+  readonly #entries = new Map<string, Entry>();
+  /** Entries that may have readable data, in round-robin order. */
+  #ready = new Set<Entry>();
+  /** Bytes known to be readable in ready entries; Infinity when unknown. */
+  #readyBytes = 0;
+  #held: Timer | undefined;
+  #heldLongEnough = false;
+  readonly #refused: SessionPush[] = [];
+  #credit = 0;
+  #limits: SessionLimits = { maxBytes: 1024 * 1024, minBytes: 1, maxWaitMs: 0 };
+  #wake: (() => void) | undefined;
+  #closed = false;
+  readonly #pauses: Pauses;
+
+  constructor(
+    find: (address: PartitionAddress) => Partition | Failure,
+    clock: Clock,
+    responses: ByteBudget,
+    maxPartitions: number,
+    readBarrier: ReadBarrier,
+  ) {
+    this.#find = find;
+    this.#clock = clock;
+    this.#pauses = new Pauses(clock);
+    this.#responses = responses;
+    this.#maxPartitions = maxPartitions;
+    this.#readBarrier = readBarrier;
+  }
+
+  get partitionCount(): number {
+    return this.#entries.size;
+  }
+
+  get credit(): number {
+    return this.#credit;
+  }
+
+  /** Starts to push a partition, or moves it to another offset. Errors are returned as a push. */
+  add(request: SessionPartition): void {
+    // The request was in flight when the stream ended. An entry added now would never be removed from its partition.
+    if (this.#closed) return;
+    const { address } = request;
+    const partition = this.#find(address);
+    const refused = isFailure(partition)
+      ? partition
+      : this.#entries.size >= this.#maxPartitions && !this.#entries.has(keyOf(partition))
+        ? failure(
+            'INVALID_REQUEST',
+            `the limit is ${this.#maxPartitions} partitions per stream; open another stream`,
+          )
+        : undefined;
+    if (refused !== undefined) this.#refuse(fetchFailure(address, refused), request.positionId);
+    else if (!isFailure(partition)) {
+      this.#forget(this.#entries.get(keyOf(partition)));
+      const entry = new Entry(request, partition, (woken, bytes) => this.#markReady(woken, bytes));
+      this.#entries.set(keyOf(partition), entry);
+      this.#markReady(entry, Infinity);
+    }
+  }
+
+  remove(address: PartitionAddress): void {
+    const partition = this.#find(address);
+    if (!isFailure(partition)) this.#forget(this.#entries.get(keyOf(partition)));
+    else {
+      // The topic is deleted, so match the entry by name or id.
+      for (const entry of this.#entries.values()) {
+        const { topic, topicId, index } = entry.partition;
+        if (index === address.partition && (topic === address.topic || topicId === address.topicId)) {
+          this.#forget(entry);
+        }
+      }
+    }
+  }
+
+  /** Adds `bytes` to the reader's credit. */
+  grant(bytes: number): void {
+    this.#credit += bytes;
+    this.#wakeUp();
+  }
+
+  limit(limits: Partial<SessionLimits>): void {
+    this.#limits = { ...this.#limits, ...limits };
+    // The new limits can make the readable bytes sufficient or insufficient.
+    if (this.#ready.size > 0) this.#hold();
+    this.#wakeUp();
+  }
+
+  /** Returns, as a push, the error of a partition that was rejected earlier. */
+  refuse(named: WireNamed, failed: Failure, positionId: number): void {
+    const nowhere = { topic: undefined, topicId: undefined, partition: 0 as PartitionIndex };
+    this.#refuse({ ...fetchFailure(nowhere, failed), ...named }, positionId);
+  }
+
+  /**
+   * The next push: at least one outcome with data or an error. Its bytes stay reserved in the response budget until the caller gives them
+   * back. `lease`: see `FetchRequest`. `undefined` after `close`.
+   */
+  async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
+    for (;;) {
+      if (this.#closed) return undefined;
+      if (this.#refused.length > 0) return this.#refused.splice(0);
+      if (this.#mayPush()) {
+        const pushes = await this.#collect(lease);
+        if (pushes === undefined) await this.#pauses.wait(NO_MEMORY_PAUSE_MS);
+        else if (pushes.length > 0) return pushes;
+        lease?.clear();
+        continue;
+      }
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#held?.cancel();
+    this.#pauses.close();
+    for (const entry of [...this.#entries.values()]) this.#forget(entry);
+    this.#wakeUp();
+  }
+
+  #mayPush(): boolean {
+    if (this.#credit <= 0 || this.#ready.size === 0) return false;
+    return this.#heldLongEnough || this.#limits.maxWaitMs <= 0 || this.#readyBytes >= this.#limits.minBytes;
+  }
+
+  #markReady(entry: Entry, bytes: number): void {
+    this.#ready.add(entry);
+    this.#readyBytes += bytes;
+    this.#hold();
+    this.#wakeUp();
+  }
+
+  /** Delays a push with too few bytes, for at most `maxWaitMs`. */
+  #hold(): void {
+    if (this.#limits.maxWaitMs > 0 && this.#held === undefined && this.#readyBytes < this.#limits.minBytes) {
+      this.#held = this.#clock.setTimer(this.#limits.maxWaitMs, () => {
+        this.#held = undefined;
+        this.#heldLongEnough = true;
+        this.#wakeUp();
+      });
+    }
+  }
+
+  /** Returns undefined if the memory queue is full. The ready entries then stay ready. */
+  async #collect(lease: BufferLease | undefined): Promise<readonly SessionPush[] | undefined> {
+    const taken = Math.min(this.#limits.maxBytes, this.#credit);
+    if (!(await this.#responses.take(taken))) return undefined;
+    this.#held?.cancel();
+    this.#held = undefined;
+    this.#heldLongEnough = false;
+    this.#readyBytes = 0;
+    const pushes: SessionPush[] = [];
+    let left = taken;
+    let bytes = 0;
+    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
+    // Visits each entry once per push. Entries that got their share move to the end. The push ends with the first one that did not.
+    for (const entry of [...this.#ready]) {
+      if (left <= 0) {
+        // The remaining entries have waited as long as the pushed ones, so the next push includes them without delay.
+        this.#readyBytes = Infinity;
+        break;
+      }
+      this.#ready.delete(entry);
+      const range = {
+        offset: entry.offset,
+        currentLeaderEpoch: entry.currentLeaderEpoch,
+        isolationLevel: entry.request.isolationLevel,
+        maxBytes: Math.min(left, entry.request.maxBytes),
+        atLeastOne: bytes === 0,
+        lease,
+      };
+      let outcome = await readPartition(entry.partition, range);
+      if (isBeyondEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
+      if (this.#closed) break;
+      if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
+      if (outcome.failure !== undefined) {
+        this.#forget(entry);
+        pushes.push({ ...outcome, positionId: entry.request.positionId });
+      } else if (outcome.sizeBytes > 0) {
+        entry.offset = outcome.nextOffset;
+        left -= outcome.sizeBytes;
+        bytes += outcome.sizeBytes;
+        pushes.push({ ...outcome, positionId: entry.request.positionId });
+        if (entry.isBehind) this.#markReady(entry, Infinity);
+      }
+      if (keepsTurn(range, entry.request.maxBytes, outcome)) {
+        this.#ready = new Set([entry, ...this.#ready]);
+        this.#readyBytes = Infinity;
+        break;
+      }
+    }
+    this.#credit -= bytes;
+    this.#responses.giveBack(taken - bytes);
+    return pushes;
+  }
+
+  #refuse(outcome: Omit<SessionPush, 'positionId'>, positionId: number): void {
+    this.#refused.push({ ...outcome, positionId });
+    this.#wakeUp();
+  }
+
+  #forget(entry: Entry | undefined): void {
+    if (entry === undefined) return;
+    entry.partition.unwatch(entry);
+    this.#ready.delete(entry);
+    const key = keyOf(entry.partition);
+    if (this.#entries.get(key) === entry) this.#entries.delete(key);
+  }
+
+  #wakeUp(): void {
+    const wake = this.#wake;
+    this.#wake = undefined;
+    wake?.();
+  }
+}
+
+const keyOf = (partition: Partition): string => `${partition.topicId}-${partition.index}`;

@@ -1,0 +1,198 @@
+// The read path: read the available data. If that is all there is and less than `minBytes`, wait for the high watermarks to advance and read
+// once more. The memory for a response is reserved in the response budget before reading.
+
+import type { ByteBudget } from '@tidemark/async';
+import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+import type {
+  FetchAnswer,
+  FetchOutcome,
+  FetchPartition,
+  FetchRequest,
+  PartitionAddress,
+} from '../requests.ts';
+import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
+import { FetchOrder, type FetchPosition, type FetchTurn } from './fetch-order.ts';
+import type { FetchPurgatory } from './fetch-purgatory.ts';
+import {
+  afterEmptyBatches,
+  fetchFailure,
+  hasMore,
+  isWithoutRecords,
+  keepsTurn,
+  readPartition,
+} from './partition-read.ts';
+
+/** Throttle time for clients when too many fetches are waiting, in ms. */
+const FULL_THROTTLE_MS = 500;
+
+export interface Fetching {
+  readonly answer: Promise<FetchAnswer | Failure>;
+  /** Called when the client has disconnected. Stops waiting. */
+  cancel(): void;
+}
+
+/** A requested partition that this broker has. */
+interface Target extends FetchPosition {
+  readonly request: FetchPartition;
+  readonly partition: Partition;
+  /** Its index in the request. */
+  readonly at: number;
+}
+
+interface Targets {
+  readonly found: readonly Target[];
+  /** The errors of the other partitions, at their indexes in the request. */
+  readonly missing: readonly FetchOutcome[];
+  /** Maximum size of the response, in bytes. */
+  readonly maxBytes: number;
+}
+
+export class FetchPath {
+  readonly #find: (address: PartitionAddress) => Partition | Failure;
+  readonly #purgatory: FetchPurgatory;
+  readonly #responses: ByteBudget;
+  readonly #maxBytes: number;
+  readonly #readBarrier: ReadBarrier;
+  readonly #order = new FetchOrder();
+
+  /** `maxBytes`: the broker's `fetch.max.bytes`. */
+  constructor(
+    find: (address: PartitionAddress) => Partition | Failure,
+    purgatory: FetchPurgatory,
+    responses: ByteBudget,
+    maxBytes: number,
+    readBarrier: ReadBarrier,
+  ) {
+    this.#find = find;
+    this.#purgatory = purgatory;
+    this.#responses = responses;
+    this.#maxBytes = maxBytes;
+    this.#readBarrier = readBarrier;
+  }
+
+  /**
+   * The response bytes stay reserved in the response budget. The caller gives back `sizeOf(answer)` once they are sent or the client has
+   * disconnected.
+   */
+  fetch(request: FetchRequest): Fetching {
+    let cancelled = false;
+    let cancelWait = (): void => undefined;
+    const answer = this.#fetch(request, (cancel) => {
+      if (cancelled) cancel();
+      else cancelWait = cancel;
+    });
+    return {
+      answer,
+      cancel: () => {
+        cancelled = true;
+        cancelWait();
+      },
+    };
+  }
+
+  async #fetch(request: FetchRequest, onWait: (cancel: () => void) => void): Promise<FetchAnswer | Failure> {
+    const targets = this.#targets(request);
+    const partitions = targets.found.map(({ partition }) => partition);
+    const { isolationLevel } = request;
+    const seen = readableBytes(partitions, isolationLevel);
+    const seenDisturbances = disturbances(partitions);
+    const first = await this.#read(targets, request);
+    if (isFailure(first)) return first;
+    const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - sizeOf(first);
+    const failed = first.some((outcome) => outcome.failure !== undefined);
+    // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
+    const hasBacklog = sizeOf(first) > 0 && first.some((outcome) => hasMore(outcome, isolationLevel));
+    if (missing <= 0 || hasBacklog || failed || request.maxWaitMs <= 0)
+      return { outcomes: first, throttleMs: 0 };
+    // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
+    const since = readableBytes(partitions, isolationLevel) - seen;
+    const isDisturbed = disturbances(partitions) !== seenDisturbances;
+    this.#responses.giveBack(sizeOf(first));
+    request.lease?.clear();
+    if (since < missing && !isDisturbed) {
+      const waiting = this.#purgatory.wait(partitions, missing - since, request.maxWaitMs, isolationLevel);
+      onWait(() => waiting.cancel());
+      const reason = await waiting.woken;
+      if (reason === 'cancelled') return { outcomes: [], throttleMs: 0 };
+      if (reason === 'full') {
+        const again = await this.#read(targets, request);
+        return isFailure(again) ? again : { outcomes: again, throttleMs: FULL_THROTTLE_MS };
+      }
+      // Nothing has happened, so another read would return the same.
+      const isSame =
+        readableBytes(partitions, isolationLevel) === seen && disturbances(partitions) === seenDisturbances;
+      if (isSame && sizeOf(first) === 0) return { outcomes: first, throttleMs: 0 };
+    }
+    const second = await this.#read(targets, request);
+    return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };
+  }
+
+  #targets({ partitions, maxBytes }: FetchRequest): Targets {
+    const found: Target[] = [];
+    const missing = new Array<FetchOutcome>(partitions.length);
+    let wanted = 0;
+    for (const [at, request] of partitions.entries()) {
+      const partition = this.#find(request.address);
+      if (isFailure(partition)) missing[at] = fetchFailure(request.address, partition);
+      else found.push({ request, partition, offset: request.fetchOffset, at });
+      wanted += request.maxBytes;
+    }
+    return { found, missing, maxBytes: Math.min(maxBytes, this.#maxBytes, wanted) };
+  }
+
+  /** The outcomes keep the order of the request. */
+  async #read(
+    { found, missing, maxBytes: taken }: Targets,
+    { isolationLevel, maxBytes, lease }: FetchRequest,
+  ): Promise<readonly FetchOutcome[] | Failure> {
+    if (!this.#responses.tryTake(taken) && !(await this.#responses.take(taken))) {
+      return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
+    }
+    const outcomes = missing.slice();
+    const turns: FetchTurn[] = [];
+    let left = Math.min(maxBytes, this.#maxBytes);
+    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
+    for (const target of this.#order.sorted(found)) {
+      const { request, partition, offset } = target;
+      const isFirst = turns.length === 0;
+      const range = {
+        offset,
+        currentLeaderEpoch: request.currentLeaderEpoch,
+        isolationLevel,
+        maxBytes: Math.min(request.maxBytes, left),
+        atLeastOne: isFirst,
+        lease,
+      };
+      const reading = readPartition(partition, range);
+      let outcome = reading instanceof Promise ? await reading : reading;
+      if (isWithoutRecords(outcome)) outcome = await afterEmptyBatches(partition, range, outcome);
+      if (isBeyondEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
+      outcomes[target.at] = outcome;
+      const { sizeBytes, nextOffset } = outcome;
+      const isWaiting = keepsTurn(range, request.maxBytes, outcome);
+      if (sizeBytes > 0 || isWaiting) turns.push({ partition, offset, nextOffset, isWaiting });
+      left = Math.max(0, left - sizeBytes);
+    }
+    this.#order.responded(turns);
+    // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.
+    this.#responses.giveBack(taken - sizeOf(outcomes));
+    return outcomes;
+  }
+}
+
+function readableBytes(partitions: readonly Partition[], isolationLevel: IsolationLevel | undefined): number {
+  const isCommitted = isolationLevel === 'read_committed';
+  return partitions.reduce((sum, each) => sum + (isCommitted ? each.stableBytes : each.readableBytes), 0);
+}
+
+function disturbances(partitions: readonly Partition[]): number {
+  return partitions.reduce((sum, each) => sum + each.disturbances, 0);
+}
+
+/** Total size of the batches in the outcomes, in bytes. */
+export function sizeOf(outcomes: readonly FetchOutcome[]): number {
+  let bytes = 0;
+  for (const outcome of outcomes) bytes += outcome.sizeBytes;
+  return bytes;
+}

@@ -1,0 +1,182 @@
+// Reads one partition below its high watermark, or below its last stable offset for readers of committed data. Used by both long polls and streaming fetches.
+
+import {
+  type BufferLease,
+  type Failure,
+  failure,
+  type IsolationLevel,
+  type LeaderEpoch,
+  type Offset,
+  partitionName,
+  TidemarkError,
+} from '@tidemark/core';
+import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/log';
+import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
+import type { Partition } from '../partition.ts';
+import type { FetchOutcome, PartitionAddress } from '../requests.ts';
+
+const NO_PARTS: readonly Uint8Array[] = [];
+const NONE_ABORTED: readonly AbortedTransaction[] = [];
+
+export interface ReadRange {
+  readonly offset: Offset;
+  readonly currentLeaderEpoch: LeaderEpoch | undefined;
+  readonly isolationLevel: IsolationLevel | undefined;
+  readonly maxBytes: number;
+  /** Return at least one batch, even if it is larger than `maxBytes`. */
+  readonly atLeastOne: boolean;
+  /** See `ReadOptions`. */
+  readonly lease?: BufferLease | undefined;
+}
+
+export function fetchFailure(named: PartitionAddress, failed: Failure, partition?: Partition): FetchOutcome {
+  const outcome: FetchOutcome = {
+    topic: named.topic,
+    topicId: named.topicId,
+    partition: named.partition,
+    failure: failed,
+    highWatermark: partition?.highWatermark ?? -1,
+    lastStableOffset: partition?.lastStableOffset ?? -1,
+    logStartOffset: partition?.log.logStartOffset ?? -1,
+    leaderEpoch: partition?.leaderEpoch ?? -1,
+    aborted: NONE_ABORTED,
+    parts: NO_PARTS,
+    sizeBytes: 0,
+    nextOffset: 0 as Offset,
+  };
+  const moved = failed.error === 'NOT_LEADER_OR_FOLLOWER' || failed.error === 'FENCED_LEADER_EPOCH';
+  const leaderHint = moved ? partition?.leaderHint : undefined;
+  return leaderHint === undefined ? outcome : { ...outcome, leaderHint };
+}
+
+/** Offsets below this one can be read: the high watermark, or the last stable offset for readers of committed data. */
+export function readableEnd({ highWatermark, log }: Partition, isolationLevel: IsolationLevel): Offset {
+  return isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
+}
+
+/** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
+export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
+  const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
+  const refused = partition.checkLeader(range.currentLeaderEpoch);
+  if (refused !== undefined) return fetchFailure(named, refused, partition);
+  const { highWatermark, log, leaderEpoch } = partition;
+  const lastStableOffset = log.lastStableOffset(highWatermark);
+  const isCommitted = range.isolationLevel === 'read_committed';
+  const endOffset = isCommitted ? lastStableOffset : highWatermark;
+  // Data below the end offset is committed and stays valid. For newer data, the client must find the current leader. This comes before the
+  // range check: the next leader may have the offset, and OFFSET_OUT_OF_RANGE would make the consumer reset its position.
+  const isolation = range.offset >= endOffset ? partition.isolation : undefined;
+  if (isolation !== undefined) return fetchFailure(named, isolation, partition);
+  // Offsets between the high watermark and the log end offset exist but are not readable yet.
+  if (range.offset > log.logEndOffset || range.offset < log.logStartOffset) {
+    const message = `offset ${range.offset} is outside the range ${log.logStartOffset} to ${highWatermark} of ${partitionName(partition.topic, partition.index)}`;
+    return fetchFailure(named, failure('OFFSET_OUT_OF_RANGE', message), partition);
+  }
+  // Without a spread, which would take most of the time of a fetch with many idle partitions.
+  const empty: FetchOutcome = {
+    topic: partition.topic,
+    topicId: partition.topicId,
+    partition: partition.index,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset: log.logStartOffset,
+    leaderEpoch,
+    aborted: NONE_ABORTED,
+    parts: NO_PARTS,
+    sizeBytes: 0,
+    nextOffset: range.offset,
+  };
+  if (range.offset >= endOffset || (range.maxBytes <= 0 && !range.atLeastOne)) return empty;
+  const options = {
+    maxBytes: range.maxBytes,
+    upTo: endOffset,
+    atLeastOne: range.atLeastOne,
+    lease: range.lease,
+  };
+  const answer = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
+  const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
+    if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
+    const { parts, sizeBytes, nextOffset } = read;
+    const aborted = 'aborted' in read ? read.aborted : NONE_ABORTED;
+    return { ...empty, parts, sizeBytes, nextOffset, aborted };
+  };
+  return answer instanceof Promise
+    ? answer.then(outcomeOf, (cause: unknown) => outcomeOf(storageFailure(cause)))
+    : outcomeOf(answer);
+}
+
+/** The size of the batches that contain these offsets, each counted once. Those that cannot be read count as 0. */
+export async function sizeOfBatchesAt(partition: Partition, offsets: readonly number[]): Promise<number> {
+  let [sizeBytes, endOffset] = [0, 0];
+  for (const offset of offsets.toSorted((one, other) => one - other)) {
+    if (offset < endOffset) continue;
+    const read = await readPartition(partition, {
+      offset: offset as Offset,
+      currentLeaderEpoch: undefined,
+      isolationLevel: undefined,
+      maxBytes: 1,
+      atLeastOne: true,
+    });
+    sizeBytes += read.sizeBytes;
+    endOffset = read.nextOffset;
+  }
+  return sizeBytes;
+}
+
+/** Whether the reader could read on after this outcome. */
+export function hasMore(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
+  const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
+  return outcome.failure === undefined && outcome.nextOffset < endOffset;
+}
+
+/**
+ * Whether a partition must come before the others in the next response, because it got less than it would have got as the first one: its next
+ * batch did not fit, or only a rest of the response was left for it. `partitionMaxBytes` is the reader's limit for the partition.
+ */
+export function keepsTurn(range: ReadRange, partitionMaxBytes: number, outcome: FetchOutcome): boolean {
+  if (range.atLeastOne || !hasMore(outcome, range.isolationLevel)) return false;
+  return outcome.sizeBytes === 0 || range.maxBytes < partitionMaxBytes;
+}
+
+/** A storage error becomes the response of this read. Any other error is rethrown. */
+function storageFailure(cause: unknown): Failure {
+  if (cause instanceof TidemarkError) return failure(cause.error, cause.message);
+  throw cause;
+}
+
+export function* batchesIn({ parts }: FetchOutcome): Iterable<Uint8Array> {
+  for (const part of parts) {
+    for (let at = 0; at < part.length;) {
+      const end = at + batchSizeBytes(part, at);
+      yield part.subarray(at, end);
+      at = end;
+    }
+  }
+}
+
+/**
+ * Continues after a read that returned only batches without records, which compaction leaves behind. kafkajs 2.2.4 would repeat such a fetch for
+ * ever. At the end of the log, clients get these batches, because they show the next offset.
+ */
+export async function afterEmptyBatches(
+  partition: Partition,
+  range: ReadRange,
+  read: FetchOutcome,
+): Promise<FetchOutcome> {
+  let outcome = read;
+  while (isWithoutRecords(outcome)) {
+    // A lease would keep all the skipped batches in memory.
+    const next = await readPartition(partition, { ...range, offset: outcome.nextOffset, lease: undefined });
+    if (next.parts.length === 0) break;
+    outcome = next;
+  }
+  return outcome;
+}
+
+/** Whether there are batches, all without records. */
+export function isWithoutRecords(outcome: FetchOutcome): boolean {
+  const first = outcome.parts[0];
+  if (first === undefined || batchRecordCount(first) > 0) return false;
+  for (const batch of batchesIn(outcome)) if (batchRecordCount(batch) > 0) return false;
+  return true;
+}

@@ -1,0 +1,459 @@
+// Follows the metadata image: opens the logs of the partitions assigned to this node, updates their settings, deletes the logs of deleted
+// or reassigned partitions, and looks up partitions for requests. Work on one directory runs sequentially, so that a topic that is deleted
+// and created again never uses the old topic's log. A log that is damaged or has lost records is copied again once other replicas have taken over.
+
+import type { MetadataImage, PartitionImage, TopicImage } from '@tidemark/controller';
+import {
+  type BrokerId,
+  failure,
+  type Failure,
+  isFailure,
+  type PartitionIndex,
+  partitionName,
+  type ProducerId,
+  TidemarkError,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import {
+  ACCEPT_LOSS_FILE,
+  saysDataLost,
+  saysDiskFull,
+  saysRefused,
+  type LogFolder,
+  type PartitionLog,
+} from '@tidemark/log';
+import type { Codecs } from '@tidemark/record';
+import { type LeadershipListener, Partition } from './partition.ts';
+import type { LeadingReplica } from './replication/leading-replica.ts';
+import type { ReplicaContext } from './replication/replica-context.ts';
+import type { PartitionAddress } from './requests.ts';
+import type { TopicSettings } from './topic-settings.ts';
+
+/** A log that failed to open. */
+export interface Unopened {
+  readonly topic: TopicName;
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly failure: Failure;
+}
+
+export type RetryWhen = 'roomy' | 'later';
+
+/** Placeholder for a partition whose log is being opened. */
+class Opening {
+  done: Promise<void> = Promise.resolve();
+  /** Why the previous attempt failed. The replica counts as offline until one succeeds. */
+  readonly failure: Failure | undefined;
+
+  constructor(failure: Failure | undefined) {
+    this.failure = failure;
+  }
+}
+
+interface HostedTopic {
+  readonly name: TopicName;
+  readonly id: TopicId;
+  settings: TopicSettings;
+  readonly partitions: Map<number, Partition | Failure | Opening>;
+}
+
+export interface HostedPartitionsOptions {
+  readonly context: ReplicaContext;
+  readonly leaderships: LeadershipListener;
+  readonly codecs: Codecs;
+  readonly folder: LogFolder;
+  readonly image: MetadataImage;
+  /** The settings of a topic under the given image. */
+  readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
+  /** See `FirstSequences.formerProducersEnd`. */
+  readonly formerProducersEnd: (topic: TopicName) => ProducerId;
+  /** Called when a log could not be opened, reconfigured or deleted. */
+  readonly onError: (cause: unknown, partition: string) => void;
+}
+
+const OPENING = failure('LEADER_NOT_AVAILABLE', 'the partition is being opened on this broker: try again');
+
+export class HostedPartitions {
+  readonly #options: HostedPartitionsOptions;
+  readonly #topics = new Map<TopicId, HostedTopic>();
+  readonly #steps = new Map<string, Promise<void>>();
+  /** Failures that are retried: when the disk has room, or periodically if the operating system rejected the operation. */
+  readonly #openable = new Map<Failure, RetryWhen>();
+  /** The failures of logs that have lost records. */
+  readonly #damaged = new WeakSet<Failure>();
+  #image: MetadataImage;
+  /** Whether `#topics` reflects `#image`. */
+  #isApplied = false;
+  #closed = false;
+
+  constructor(options: HostedPartitionsOptions) {
+    this.#options = options;
+    this.#image = options.image;
+  }
+
+  get image(): MetadataImage {
+    return this.#image;
+  }
+
+  get #self(): BrokerId {
+    return this.#options.context.self;
+  }
+
+  /** All open partitions. */
+  *all(): IterableIterator<Partition> {
+    for (const topic of this.#topics.values()) {
+      for (const partition of topic.partitions.values()) if (partition instanceof Partition) yield partition;
+    }
+  }
+
+  /** All partitions that failed to open, with the reason. */
+  *unopened(): IterableIterator<Unopened> {
+    for (const { name, id, partitions } of this.#topics.values()) {
+      for (const [index, hosted] of partitions) {
+        const why = hosted instanceof Opening ? hosted.failure : hosted;
+        if (why === undefined || why instanceof Partition) continue;
+        yield { topic: name, topicId: id, partition: index as PartitionIndex, failure: why };
+      }
+    }
+  }
+
+  /** Retries failed opens: `roomy` for those that failed because the disk was full, `later` for those that an operator can repair. */
+  openAgain(when: RetryWhen): void {
+    if (this.#closed) return;
+    for (const { topicId, partition, failure: why } of [...this.unopened()]) {
+      if (this.#openable.get(why) !== when) continue;
+      const topic = this.#topics.get(topicId);
+      const image = this.#partitionImage(topicId, partition);
+      if (topic !== undefined && image !== undefined) this.#open(topic, image, why);
+    }
+    for (const [why, retry] of this.#openable) if (retry === when) this.#openable.delete(why);
+  }
+
+  /** Applies an image. Logs are opened and deleted in the background; `settled` waits for that. */
+  apply(image: MetadataImage): void {
+    if (this.#closed) return;
+    const previous = this.#image;
+    this.#image = image;
+    const isConfigKnown =
+      this.#isApplied &&
+      image.brokerConfigs('') === previous.brokerConfigs('') &&
+      image.brokerConfigs(this.#self) === previous.brokerConfigs(this.#self);
+    // Broker configs apply to all topics. If they are unchanged, only changed topics are processed: usually one out of thousands.
+    if (isConfigKnown) this.#applyTopics([...image.parts.topics.changedSince(previous.parts.topics)]);
+    else this.#applyAllTopics(image);
+    this.#isApplied = true;
+    if (image.parts.brokers !== previous.parts.brokers) {
+      for (const partition of this.all()) partition.brokersChanged();
+    }
+    // Requests of other brokers that arrived before this metadata can be evaluated now.
+    this.#options.context.exchange.rolesChanged();
+  }
+
+  #applyAllTopics(image: MetadataImage): void {
+    for (const topic of this.#topics.values()) {
+      if (image.topicById(topic.id) === undefined) this.#deleteTopic(topic);
+    }
+    for (const topic of image.topics()) this.#applyTopic(topic, this.#topics.get(topic.id));
+  }
+
+  /** Handles deleted topics first, because a new topic may have the same name. */
+  #applyTopics(changes: readonly { readonly key: TopicId; readonly after: TopicImage | undefined }[]): void {
+    for (const { key, after } of changes) {
+      const hosted = this.#topics.get(key);
+      if (after === undefined && hosted !== undefined) this.#deleteTopic(hosted);
+    }
+    for (const { key, after } of changes) {
+      if (after !== undefined) this.#applyTopic(after, this.#topics.get(key));
+    }
+  }
+
+  #applyTopic(topic: TopicImage, known: HostedTopic | undefined): void {
+    const settings = this.#options.settings(this.#image, topic.name);
+    const hosted: HostedTopic = known ?? {
+      name: topic.name,
+      id: topic.id,
+      settings,
+      partitions: new Map(),
+    };
+    hosted.settings = settings;
+    this.#topics.set(topic.id, hosted);
+    for (const partition of topic.partitions) {
+      const open = hosted.partitions.get(partition.partition);
+      if (!partition.replicas.includes(this.#self)) {
+        if (open !== undefined) this.#removeReplica(hosted, partition);
+        continue;
+      }
+      if (open instanceof Partition) {
+        if (this.#isRepairDue(open, partition)) this.#repair(hosted, open, partition);
+        else open.update(partition, settings);
+      } else if (open === undefined) this.#open(hosted, partition);
+      else if (!(open instanceof Opening) && this.#damaged.has(open) && this.#isReplaceable(partition)) {
+        this.#open(hosted, partition, open);
+      }
+    }
+  }
+
+  /**
+   * Whether a damaged replica can give up its log. It must not have fetched in the leader epoch of `image`. The leader could otherwise add it
+   * to the ISR on the basis of records that it no longer has.
+   */
+  #isRepairDue(open: Partition, image: PartitionImage): boolean {
+    if (image.leaderEpoch <= open.leaderEpoch || !this.#isReplaceable(image)) return false;
+    return open.repair.sourceIn(image.isr) !== undefined;
+  }
+
+  #repair(topic: HostedTopic, open: Partition, image: PartitionImage): void {
+    const { onError } = this.#options;
+    const { name } = open.log;
+    open.close(notLeading(image));
+    this.#step(name, async () => {
+      await open.log.close();
+      await this.#discard(topic, image.partition, `The log ${name} has a damaged batch.`);
+    }).catch((cause: unknown) => onError(cause, name));
+    this.#open(topic, image);
+  }
+
+  #open(topic: HostedTopic, image: PartitionImage, previous?: Failure): void {
+    const name = partitionName(topic.name, image.partition);
+    if (previous !== undefined) this.#openable.delete(previous);
+    const opening = new Opening(previous);
+    topic.partitions.set(image.partition, opening);
+    opening.done = this.#step(name, () => this.#openLog(topic, image, opening)).catch((cause: unknown) => {
+      const retry = saysDiskFull(cause)
+        ? 'roomy'
+        : saysRefused(cause) || saysDataLost(cause)
+          ? 'later'
+          : undefined;
+      const said = (cause instanceof TidemarkError ? cause.message : String(cause)).replace(/\.$/, '');
+      const why = saysDataLost(cause)
+        ? `${cause.detail} It is copied again when another replica leads. If there is none, restore the files, or create the file ${name}/${ACCEPT_LOSS_FILE} to continue without the lost records`
+        : retry === 'roomy'
+          ? 'the disk is full; the broker tries again when there is free space'
+          : retry === 'later'
+            ? `${said}. Fix the cause; the broker then tries again automatically`
+            : `${said}. Fix the cause and restart the broker`;
+      const failed = failure('KAFKA_STORAGE_ERROR', `the log of ${name} could not be opened: ${why}`);
+      if (failed.message !== previous?.message)
+        this.#options.onError(saysDataLost(cause) ? TidemarkError.from(failed) : cause, name);
+      // The partition was moved away in the meantime. It may also have returned and be opening again.
+      if (topic.partitions.get(image.partition) !== opening) return;
+      topic.partitions.set(image.partition, failed);
+      if (saysDataLost(cause)) this.#damaged.add(failed);
+      if (retry !== undefined) this.#openable.set(failed, retry);
+    });
+  }
+
+  async #openLog(topic: HostedTopic, image: PartitionImage, opening: Opening): Promise<void> {
+    // The topic may have been deleted, the partition moved away or the node closed while this step waited for its turn or for the disk.
+    const isWanted = (): boolean =>
+      !this.#closed &&
+      this.#topics.get(topic.id) === topic &&
+      topic.partitions.get(image.partition) === opening;
+    if (!isWanted()) return;
+    const { folder, context, codecs, leaderships } = this.#options;
+    const name = partitionName(topic.name, image.partition);
+    const log = await this.#openOrReplace(topic, image.partition);
+    await log.inheritProducers(this.#options.formerProducersEnd(topic.name));
+    if (!isWanted()) return;
+    const { settings } = topic;
+    // The settings may have changed while the log was being opened.
+    if (log.config !== settings.log) log.updateConfig(settings.log);
+    const savedHighWatermark = folder.savedHighWatermark(name);
+    const current = this.#partitionImage(topic.id, image.partition) ?? image;
+    const partition = new Partition({
+      ...{ context, leaderships, codecs, topic, log, settings, savedHighWatermark },
+      image: current,
+    });
+    topic.partitions.set(image.partition, partition);
+    // The partition's role began before it could be looked up here.
+    context.exchange.rolesChanged();
+  }
+
+  async #openOrReplace(topic: HostedTopic, index: PartitionIndex): Promise<PartitionLog> {
+    const { folder } = this.#options;
+    const name = partitionName(topic.name, index);
+    // The directory is that of an earlier topic, which could not be removed because the disk was full, or it was copied here.
+    const isOccupied = (folder.topicIdOf(name) ?? topic.id) !== topic.id;
+    if (isOccupied && !(await folder.deletePartition(name))) await folder.setAside(name);
+    try {
+      return await folder.openPartition(name, topic.id, topic.settings.log);
+    } catch (cause) {
+      if (!saysDataLost(cause) || !(await this.#discard(topic, index, cause.detail))) throw cause;
+    }
+    return folder.openPartition(name, topic.id, topic.settings.log);
+  }
+
+  /** Sets a closed log aside, so that the replica starts empty. Resolves with false, and does nothing, if the cluster counts on its records. */
+  async #discard(topic: HostedTopic, index: PartitionIndex, reason: string): Promise<boolean> {
+    const { folder, onError } = this.#options;
+    const name = partitionName(topic.name, index);
+    const image = this.#partitionImage(topic.id, index);
+    if (image === undefined || !this.#isReplaceable(image)) return false;
+    onError(
+      new TidemarkError('CORRUPT_MESSAGE', `${reason} It is copied again from broker ${image.leader}.`),
+      name,
+    );
+    await folder.setAside(name);
+    await folder.deletePartition(name);
+    return true;
+  }
+
+  /**
+   * Whether the cluster does not count on the records of this replica. That cannot change while its log is closed, because a replica
+   * becomes in sync or eligible only by fetching.
+   */
+  #isReplaceable({ leader, isr, elr }: PartitionImage): boolean {
+    return leader >= 0 && ![leader, ...isr, ...elr].includes(this.#self);
+  }
+
+  #partitionImage(topicId: TopicId, index: number): PartitionImage | undefined {
+    return this.#image.topicById(topicId)?.partitions[index];
+  }
+
+  /** The partition is now assigned to other brokers: a reassignment has completed (KIP-455). */
+  #removeReplica(topic: HostedTopic, { partition: index, leader }: PartitionImage): void {
+    const name = partitionName(topic.name, index);
+    const open = topic.partitions.get(index);
+    topic.partitions.delete(index);
+    const why = failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      `${name} was moved to other brokers; its leader is broker ${leader}`,
+    );
+    if (open instanceof Partition) open.close(why);
+    this.#deleteFolder(name);
+  }
+
+  #deleteFolder(name: string): void {
+    this.#step(name, async () => {
+      await this.#options.folder.deletePartition(name);
+    }).catch((cause: unknown) => {
+      this.#options.onError(cause, name);
+    });
+  }
+
+  #deleteTopic(topic: HostedTopic): void {
+    this.#topics.delete(topic.id);
+    const why = failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic.name} was deleted`);
+    for (const [index, partition] of topic.partitions) {
+      if (partition instanceof Partition) partition.close(why);
+      this.#deleteFolder(partitionName(topic.name, index));
+    }
+    topic.partitions.clear();
+  }
+
+  #step(name: string, work: () => Promise<void>): Promise<void> {
+    const before = this.#steps.get(name);
+    const step = before === undefined ? work() : before.then(work);
+    const ended = step
+      .catch(() => undefined)
+      .then(() => {
+        if (this.#steps.get(name) === ended) this.#steps.delete(name);
+      });
+    this.#steps.set(name, ended);
+    return step;
+  }
+
+  /** Resolves when no log is being opened or deleted. */
+  async settled(): Promise<void> {
+    while (this.#steps.size > 0) await Promise.all([...this.#steps.values()]);
+  }
+
+  /** Resolves when every local partition of the topic is open or has failed to open. */
+  async whenHosted(topicId: TopicId): Promise<void> {
+    const opening = [...(this.#topics.get(topicId)?.partitions.values() ?? [])];
+    await Promise.all(opening.flatMap((each) => (each instanceof Opening ? [each.done] : [])));
+  }
+
+  /** Finds a topic by name, id or both. */
+  findTopic(name: TopicName | undefined, id: TopicId | undefined): TopicImage | Failure {
+    return findTopicIn(this.#image, name, id);
+  }
+
+  find(address: PartitionAddress): Partition | Failure {
+    const topic = this.findTopic(address.topic, address.topicId);
+    if (isFailure(topic)) return topic;
+    const hosted = this.#topics.get(topic.id)?.partitions.get(address.partition);
+    if (hosted instanceof Partition) return hosted;
+    if (hosted instanceof Opening) return hosted.failure ?? OPENING;
+    if (hosted !== undefined) return hosted;
+    const image = topic.partitions[address.partition];
+    if (image === undefined) {
+      return failure(
+        'UNKNOWN_TOPIC_OR_PARTITION',
+        `topic ${topic.name} has partitions 0 to ${topic.partitions.length - 1}, but no partition ${address.partition}`,
+      );
+    }
+    return failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      `${partitionName(topic.name, address.partition)} has no replica on this broker; its leader is broker ${image.leader}`,
+    );
+  }
+
+  /**
+   * For a follower's request in `leaderEpoch`: returns the leading replica, an error, or 'early' if this broker may soon become the leader.
+   */
+  findLeading(
+    topicId: TopicId,
+    index: PartitionIndex,
+    leaderEpoch: number,
+  ): LeadingReplica | Failure | 'early' {
+    const image = this.#partitionImage(topicId, index);
+    if (image === undefined || leaderEpoch > image.leaderEpoch) return 'early';
+    const hosted = this.#topics.get(topicId)?.partitions.get(index);
+    if (hosted instanceof Opening) return hosted.failure ?? 'early';
+    if (hosted instanceof Partition) return hosted.leading ?? (hosted.isToLead ? 'early' : notLeading(image));
+    return hosted ?? notLeading(image);
+  }
+
+  /** Partition directories on disk that the image does not assign to this broker, e.g. of a topic deleted just before a crash. */
+  strays(
+    folders: Iterable<{ readonly name: string; readonly topicId: TopicId | undefined }>,
+  ): readonly string[] {
+    const placed = new Map<string, TopicId>();
+    for (const topic of this.#image.topics()) {
+      for (const { partition, replicas } of topic.partitions) {
+        if (replicas.includes(this.#self)) placed.set(partitionName(topic.name, partition), topic.id);
+      }
+    }
+    return [...folders]
+      .filter(
+        ({ name, topicId }) => !placed.has(name) || (topicId !== undefined && placed.get(name) !== topicId),
+      )
+      .map(({ name }) => name);
+  }
+
+  /** Fails all waiting requests with `why`. The log folder closes the logs. */
+  close(why: Failure): void {
+    this.#closed = true;
+    for (const partition of this.all()) partition.close(why);
+  }
+}
+
+const notLeading = ({ leader, leaderEpoch }: PartitionImage): Failure =>
+  failure('NOT_LEADER_OR_FOLLOWER', `the leader is broker ${leader} in epoch ${leaderEpoch}`);
+
+/** Finds a topic by name, id or both. */
+export function findTopicIn(
+  image: MetadataImage,
+  name: TopicName | undefined,
+  id: TopicId | undefined,
+): TopicImage | Failure {
+  if (id === undefined) {
+    const topic = name === undefined ? undefined : image.topicByName(name);
+    return (
+      topic ?? failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name ?? ''} does not exist: create it first`)
+    );
+  }
+  const topic = image.topicById(id);
+  if (topic === undefined) {
+    return failure(
+      'UNKNOWN_TOPIC_ID',
+      `there is no topic with the ID ${id}: it was deleted, or this broker does not know it yet`,
+    );
+  }
+  if (name !== undefined && topic.name !== name) {
+    return failure('INCONSISTENT_TOPIC_ID', `the ID ${id} belongs to topic ${topic.name}, not to ${name}`);
+  }
+  return topic;
+}

@@ -1,0 +1,38 @@
+export * from './fetch/fetch-purgatory.ts';
+export { sizeOf } from './fetch/fetch.ts';
+export * from './fetch/fetch-session.ts';
+export * from './produce/internal-producer.ts';
+export * from './partition.ts';
+export { sizeOfBatchesAt } from './fetch/partition-read.ts';
+export * from './replica-manager.ts';
+export * from './replica-observer.ts';
+export * from './requests.ts';
+export * from './retention-floors.ts';
+export * from './topic-settings.ts';
+export * from './produce/transactions.ts';
+export { findTopicIn } from './hosted-partitions.ts';
+export type { ReplicationSettings } from './replication/replication-settings.ts';
+export { RecordSearch, type RecordSearchOptions, type RecordSearchRequest } from './search/record-search.ts';
+export type { FoundRecord, SearchPage } from './search/search-page.ts';
+export { batchedCalls } from './calls/batched-calls.ts';
+export {
+  brokerCalls,
+  type BrokerCalls,
+  type CallContext,
+  leaderOf,
+  RETRIABLE_AT_COORDINATOR,
+} from './calls/broker-calls.ts';
+export { batchesIn, readPartition } from './fetch/partition-read.ts';
+export { deliverableBatches, type ReadBatch, type LogRead, bytesOf } from './fetch/read-batches.ts';
+export { AppendTimes, type AppendedRange } from './produce/append-times.ts';
+export {
+  CLAIM_LOST,
+  type Claim,
+  type ClaimRequest,
+  type JobIdClaims,
+  JobAdmission,
+} from './produce/job-admission.ts';
+export { type JobTransaction, type StoredJob, jobsIn } from './produce/job-batches.ts';
+export { committedWithin, type ProducedSchedules } from './produce/produce.ts';
+export { LeadingReplica } from './replication/leading-replica.ts';
+export { Pace } from './search/pace.ts';

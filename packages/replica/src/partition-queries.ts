@@ -1,0 +1,179 @@
+// Offset requests for one partition: lookup by timestamp, end of a leader epoch, and DeleteRecords.
+
+import {
+  type Clock,
+  failure,
+  type Failure,
+  isFailure,
+  isInternalTopic,
+  type Offset,
+  partitionName,
+  TidemarkError,
+} from '@tidemark/core';
+import type { Partition } from './partition.ts';
+import type { LeadingReplica } from './replication/leading-replica.ts';
+import type {
+  DeleteRecordsOutcome,
+  DeleteRecordsPartition,
+  EpochEndOutcome,
+  EpochEndPartition,
+  ListOffsetsOutcome,
+  ListOffsetsPartition,
+  PartitionAddress,
+} from './requests.ts';
+import type { RetentionFloors } from './retention-floors.ts';
+
+/** How long DeleteRecords waits for the retention floor, in ms. Short, so that the client gets the reason before its own timeout. */
+const FLOOR_WAIT_MS = 500;
+
+const named = ({ topic, topicId, index }: Partition): PartitionAddress => ({
+  topic,
+  topicId,
+  partition: index,
+});
+
+function highWatermarkUnknown({ topic, index }: Partition): Failure {
+  const message = `${partitionName(topic, index)} has a new leader that does not know the high watermark yet: try again`;
+  return failure('OFFSET_NOT_AVAILABLE', message);
+}
+
+/** A storage error becomes the response. Any other error is rethrown. */
+function asFailure(cause: unknown): Failure {
+  if (cause instanceof TidemarkError) return failure(cause.error, cause.message);
+  throw cause;
+}
+
+export async function listOffset(
+  partition: Partition | Failure,
+  request: ListOffsetsPartition,
+): Promise<ListOffsetsOutcome> {
+  const nothing = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
+  if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
+  const refused = partition.checkLeader(request.currentLeaderEpoch);
+  if (refused !== undefined) return { ...named(partition), ...nothing, failure: refused };
+  const { query } = request;
+  // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
+  const isolation = query.kind === 'start' ? undefined : partition.isolation;
+  if (isolation !== undefined) return { ...named(partition), ...nothing, failure: isolation };
+  // A new leader's high watermark can be lower than what consumers have read from the previous leader (KIP-207).
+  if (query.kind !== 'start' && partition.leading?.isHighWatermarkKnown === false) {
+    return { ...named(partition), ...nothing, failure: highWatermarkUnknown(partition) };
+  }
+  // Read after `isolation`, which can end the isolation and so advance the high watermark.
+  const { log, highWatermark, leaderEpoch } = partition;
+  const endOffset =
+    request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
+  switch (query.kind) {
+    case 'start':
+      return { ...named(partition), offset: log.logStartOffset, timestampMs: -1, leaderEpoch };
+    case 'end':
+      return { ...named(partition), offset: endOffset, timestampMs: -1, leaderEpoch };
+    case 'max-timestamp':
+    case 'timestamp': {
+      const found = await (
+        query.kind === 'timestamp'
+          ? log.offsetForTimestamp(query.timestampMs, endOffset)
+          : log.maxTimestamp(endOffset)
+      ).catch(asFailure);
+      // Uncommitted records are not visible to consumers, including their timestamps.
+      if (found === undefined || ('offset' in found && found.offset >= endOffset))
+        return { ...named(partition), ...nothing };
+      if (isFailure(found)) return { ...named(partition), ...nothing, failure: found };
+      return {
+        ...named(partition),
+        offset: found.offset,
+        timestampMs: found.timestampMs,
+        leaderEpoch: found.leaderEpoch,
+      };
+    }
+  }
+}
+
+export function endOfEpoch(partition: Partition | Failure, request: EpochEndPartition): EpochEndOutcome {
+  const nothing = { leaderEpoch: -1, endOffset: -1 };
+  if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
+  const refused = partition.checkLeader(request.currentLeaderEpoch);
+  if (refused !== undefined) return { ...named(partition), ...nothing, failure: refused };
+  const end = partition.log.endOffsetForEpoch(request.leaderEpoch);
+  return end === undefined
+    ? { ...named(partition), ...nothing }
+    : { ...named(partition), leaderEpoch: end.epoch, endOffset: end.endOffset };
+}
+
+/**
+ * Resolves when the records are deleted on every in-sync replica, with at least min.insync.replicas of them. Kafka instead waits for all
+ * live replicas, in sync or not, without a minimum. Deletes nothing and returns OFFSET_NOT_AVAILABLE while the retention floor is lower.
+ */
+export async function deleteRecords(
+  partition: Partition | Failure,
+  request: DeleteRecordsPartition,
+  {
+    clock,
+    timeoutMs,
+    floors,
+  }: { readonly clock: Clock; readonly timeoutMs: number; readonly floors: RetentionFloors },
+): Promise<DeleteRecordsOutcome> {
+  if (isFailure(partition)) return { ...request.address, logStartOffset: -1, failure: partition };
+  const refused = partition.checkLeader(undefined) ?? partition.isolation;
+  if (refused !== undefined) return { ...named(partition), logStartOffset: -1, failure: refused };
+  if (isInternalTopic(partition.topic)) {
+    const message = `records of ${partition.topic} can only be removed by compaction`;
+    return { ...named(partition), logStartOffset: -1, failure: failure('INVALID_TOPIC_EXCEPTION', message) };
+  }
+  if (partition.settings.log.cleanupPolicy === 'compact') {
+    const message = `${partition.topic} has cleanup.policy=compact, which keeps the last record of each key: delete a key with a tombstone, or set cleanup.policy=compact,delete, which also applies retention.ms`;
+    return { ...named(partition), logStartOffset: -1, failure: failure('POLICY_VIOLATION', message) };
+  }
+  const leading = partition.leading!;
+  const { log, highWatermark } = partition;
+  const wanted = request.beforeOffset ?? leading.epochStartOffset;
+  if (wanted > highWatermark && wanted <= leading.epochStartOffset) {
+    // Earlier leaders may have committed the whole range (KIP-207).
+    return { ...named(partition), logStartOffset: -1, failure: highWatermarkUnknown(partition) };
+  }
+  const before: Offset = request.beforeOffset ?? highWatermark;
+  if (before > highWatermark) {
+    const message = `records below ${before} cannot be deleted: the high watermark is ${highWatermark}`;
+    return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
+  }
+  if (floors.removableEnd(partition, 'deleteRecords') < before) {
+    const floor = await floors.released(partition, before, Math.min(timeoutMs, FLOOR_WAIT_MS));
+    const moved = partition.leading === leading ? undefined : failure('NOT_LEADER_OR_FOLLOWER');
+    if (moved !== undefined) return { ...named(partition), logStartOffset: -1, failure: moved };
+    if (floor !== undefined) {
+      const message = `records below ${before} cannot be deleted yet: from offset ${floor.offset} on, ${log.name} has ${floor.holder}. Try again, or delete the records below ${floor.offset}`;
+      return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_NOT_AVAILABLE', message) };
+    }
+  }
+  const start = log.logStartOffset;
+  // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.
+  const deleted = await log.deleteRecordsBefore(before).catch(asFailure);
+  if (log.logStartOffset > start) partition.logStartMoved();
+  if (!deleted.ok) return { ...named(partition), logStartOffset: -1, failure: deleted };
+  const failed = await goneEverywhere(leading, before, clock, timeoutMs);
+  return failed === undefined
+    ? { ...named(partition), logStartOffset: log.logStartOffset }
+    : { ...named(partition), logStartOffset: -1, failure: failed };
+}
+
+async function goneEverywhere(
+  leading: LeadingReplica,
+  before: Offset,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<Failure | undefined> {
+  const { deleted, cancel } = leading.whenDeleted(before);
+  const late = new Promise<Failure>((resolve) => {
+    const timer = clock.setTimer(timeoutMs, () => {
+      const why =
+        leading.checkCommitted()?.message ??
+        `an in-sync replica did not confirm the deletion within ${timeoutMs} ms`;
+      const message = `records below ${before} are deleted on the leader but may reappear after a leader change: ${why}. Repeat the deletion`;
+      resolve(failure('REQUEST_TIMED_OUT', message));
+    });
+    void deleted.then(() => timer.cancel());
+  });
+  const failed = await Promise.race([deleted, late]);
+  cancel();
+  return failed;
+}

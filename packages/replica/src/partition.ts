@@ -1,0 +1,491 @@
+// A partition replica on this node: its log, its role according to the metadata (leader, follower, or temporarily none), and the requests
+// that wait for its high watermark.
+//
+// A new leader epoch ends the current role immediately. The next role begins once the log has no writes or truncation in progress, because
+// either could still change the log end offset at which the role starts.
+//
+// An isolated leader is one whose controller has not answered its broker for broker.session.timeout.ms. It may have been replaced without
+// knowing. It continues to serve reads below its high watermark, because that data is committed and the next leader has it. It rejects
+// everything else with NOT_LEADER_OR_FOLLOWER, which makes clients look for the leader: new records with any acks, pending commits (with an
+// unknown outcome), acks=1 for records written in the meantime, DeleteRecords, log end offset requests and long polls. The guarantee of
+// acks=all does not depend on this, since an isolated leader cannot advance its high watermark (rule 10). It makes clients switch earlier
+// and reduces data loss with acks=1.
+
+import { isThrottledReplica, NO_LIMIT } from '@tidemark/config';
+import type { PartitionImage } from '@tidemark/controller';
+import {
+  failure,
+  invariant,
+  partitionName,
+  type BrokerId,
+  type Failure,
+  type LeaderEpoch,
+  type Offset,
+  type PartitionIndex,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import type { AppendResult, PartitionLog } from '@tidemark/log';
+import { buildEndTxnBatch, readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
+import type { LeaderSettings } from '@tidemark/replication';
+import type { PartitionWatcher, Watchable } from './fetch/fetch-purgatory.ts';
+import { StableBytes } from './fetch/stable-bytes.ts';
+import { CommitWaiters } from './produce/commit-waiters.ts';
+import type { TransactionMarker } from './produce/transactions.ts';
+import { FollowingReplica } from './replication/following-replica.ts';
+import { LeadingReplica } from './replication/leading-replica.ts';
+import type { ReplicaContext } from './replication/replica-context.ts';
+import { ReplicaRepair } from './replication/replica-repair.ts';
+import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
+import type { TopicSettings } from './topic-settings.ts';
+
+export type Appended = Exclude<AppendResult, Failure>;
+
+/** Notified when this broker starts and stops leading a partition. */
+export interface LeadershipListener {
+  began(partition: Partition, leading: LeadingReplica): void;
+  /** Nothing can be appended in this leadership anymore. */
+  ended(partition: Partition, leading: LeadingReplica): void;
+}
+
+export interface PartitionOptions {
+  readonly context: ReplicaContext;
+  readonly leaderships: LeadershipListener;
+  readonly codecs: Codecs;
+  readonly topic: { readonly name: TopicName; readonly id: TopicId };
+  readonly image: PartitionImage;
+  readonly log: PartitionLog;
+  readonly settings: TopicSettings;
+  /** The last checkpointed high watermark; undefined if there is none. */
+  readonly savedHighWatermark: Offset | undefined;
+}
+
+export class Partition implements Watchable {
+  readonly topic: TopicName;
+  readonly topicId: TopicId;
+  readonly index: PartitionIndex;
+  readonly log: PartitionLog;
+  readonly repair: ReplicaRepair;
+  /** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
+  onAppend: ((bytes: Uint8Array, batches: readonly ValidatedBatch[], appended: Appended) => void) | undefined;
+  readonly #context: ReplicaContext;
+  readonly #leaderships: LeadershipListener;
+  readonly #codecs: Codecs;
+  readonly #waiters = new CommitWaiters();
+  readonly #watchers = new Set<PartitionWatcher>();
+  #image: PartitionImage;
+  #settings: TopicSettings;
+  #role: LeadingReplica | FollowingReplica | undefined;
+  /** High watermark while the partition has no role. */
+  #keptHighWatermark: Offset;
+  #closedBy: Failure | undefined;
+  /** Bytes of batches that became readable since the partition was opened. Never decreases. */
+  #readableBytes = 0;
+  readonly #stable = new StableBytes();
+  #disturbances = 0;
+
+  constructor(options: PartitionOptions) {
+    const { context, topic, image, log, settings, savedHighWatermark } = options;
+    this.#context = context;
+    this.#leaderships = options.leaderships;
+    this.#codecs = options.codecs;
+    this.topic = topic.name;
+    this.topicId = topic.id;
+    this.index = image.partition;
+    this.#image = image;
+    this.log = log;
+    this.#settings = settings;
+    this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
+    this.repair = new ReplicaRepair({
+      context,
+      topicId: topic.id,
+      log,
+      image: () => this.#image,
+      minInsyncReplicas: () => this.#leaderSettings.minInsyncReplicas,
+    });
+    log.delayPurges(() => this.#purgeDelayMs);
+    this.#change();
+  }
+
+  get settings(): TopicSettings {
+    return this.#settings;
+  }
+
+  get highWatermark(): Offset {
+    return this.#role?.highWatermark ?? this.#keptHighWatermark;
+  }
+
+  /** Readers of committed data stop here, see `PartitionLog.lastStableOffset`. */
+  get lastStableOffset(): Offset {
+    return this.log.lastStableOffset(this.highWatermark);
+  }
+
+  get readableBytes(): number {
+    return this.#readableBytes;
+  }
+
+  /** The same for readers of committed data. Counts some bytes twice while transactions overlap. */
+  get stableBytes(): number {
+    return this.#stable.total;
+  }
+
+  /** Number of `disturbed` events so far. */
+  get disturbances(): number {
+    return this.#disturbances;
+  }
+
+  get leaderEpoch(): LeaderEpoch {
+    return this.#image.leaderEpoch;
+  }
+
+  get isLeader(): boolean {
+    return this.leading !== undefined;
+  }
+
+  /** The leading replica; undefined while this broker does not lead. */
+  get leading(): LeadingReplica | undefined {
+    return this.#role?.role === 'leader' ? this.#role : undefined;
+  }
+
+  /** Whether the metadata names this broker as the leader. Its role may not have begun yet. */
+  get isToLead(): boolean {
+    return this.#closedBy === undefined && this.#image.leader === this.#context.self;
+  }
+
+  /** On a follower: the error with which the leader rejected its latest fetch. */
+  get leaderError(): Failure | undefined {
+    return this.#role?.role === 'follower' ? this.#role.leaderError : undefined;
+  }
+
+  get inSyncReplicas(): readonly BrokerId[] {
+    return this.leading?.inSyncReplicas ?? this.#image.isr;
+  }
+
+  /** The current leader and its epoch. Undefined if this broker is an isolated leader, because another one may lead by now. */
+  get leaderHint(): LeaderHint | undefined {
+    if (this.isolation !== undefined) return undefined;
+    return { leaderId: this.#image.leader, leaderEpoch: this.#image.leaderEpoch };
+  }
+
+  /** The error for new data while this leader is isolated, i.e. has lost the controller for a whole session timeout. */
+  get isolation(): Failure | undefined {
+    if (this.leading?.isIsolated !== true) return undefined;
+    return failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      `broker ${this.#context.self} has lost its connection to the controller: ${partitionName(this.topic, this.index)} may have another leader`,
+    );
+  }
+
+  /** Checks leadership and the client's leader epoch against the metadata (KIP-320). */
+  checkLeader(currentLeaderEpoch: LeaderEpoch | undefined): Failure | undefined {
+    if (this.#closedBy !== undefined) return this.#closedBy;
+    const { leader, leaderEpoch } = this.#image;
+    const name = partitionName(this.topic, this.index);
+    if (currentLeaderEpoch !== undefined && currentLeaderEpoch < leaderEpoch) {
+      return failure(
+        'FENCED_LEADER_EPOCH',
+        `leader epoch ${currentLeaderEpoch} of ${name} has ended, the current one is ${leaderEpoch}: refresh the metadata`,
+      );
+    }
+    if (currentLeaderEpoch !== undefined && currentLeaderEpoch > leaderEpoch) {
+      return failure(
+        'UNKNOWN_LEADER_EPOCH',
+        `this broker does not know leader epoch ${currentLeaderEpoch} of ${name} yet, only ${leaderEpoch}: try again`,
+      );
+    }
+    if (leader === this.#context.self) {
+      if (this.isLeader) return undefined;
+      return failure('LEADER_NOT_AVAILABLE', `this broker is becoming the leader of ${name}: try again`);
+    }
+    return leader === -1
+      ? failure('LEADER_NOT_AVAILABLE', `${name} has no leader at the moment`)
+      : failure('NOT_LEADER_OR_FOLLOWER', `the leader of ${name} is broker ${leader}`);
+  }
+
+  /** Why records cannot be appended with these acks. The caller must have checked leadership in the same turn. */
+  checkAppend(acks: AcksLevel): Failure | undefined {
+    const refused = this.leading?.checkAppend(acks);
+    return refused === undefined ? undefined : this.#withName(refused);
+  }
+
+  /**
+   * Appends as the leader. The caller must have checked leadership in the same turn, and must not change `bytes` afterwards. `mayExceedSegment`: accept batches above `segment.bytes`,
+   * for records that cannot be rejected any more.
+   */
+  append(
+    bytes: Uint8Array,
+    batches: readonly ValidatedBatch[],
+    { mayExceedSegment }: { readonly mayExceedSegment?: boolean } = {},
+  ): Appended | Failure {
+    invariant(this.isLeader, 'only the leader appends', { topic: this.topic, partition: this.index });
+    const appended = this.log.append(bytes, batches, {
+      leaderEpoch: this.#image.leaderEpoch,
+      origin: 'leader',
+      handOver: true,
+      mayExceedSegment,
+    });
+    if (appended.ok && !appended.duplicate) {
+      this.#waiters.appended(endOf(appended.lastOffset), bytes.length, appended.written);
+      this.onAppend?.(bytes, batches, appended);
+    }
+    return appended;
+  }
+
+  /**
+   * Appends the marker that ends a transaction. The caller must have checked leadership in the same turn. Errors: those of `append`,
+   * INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED.
+   */
+  appendMarker({ committed, transactionVersion, ...marker }: TransactionMarker): Appended | Failure {
+    const refused = this.log.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
+    if (refused !== undefined) return this.#withName(refused);
+    const type = committed ? 'commit' : 'abort';
+    const bytes = buildEndTxnBatch({ ...marker, type, timestampMs: this.#context.clock.wallMs() });
+    return this.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }]);
+  }
+
+  /** Resolves when everything below `endOffset` is committed, or with the reason why that is unknown. */
+  whenCommitted(endOffset: Offset): Promise<Failure | undefined> {
+    if (this.#closedBy !== undefined) return Promise.resolve(this.#closedBy);
+    if (this.highWatermark >= endOffset) return Promise.resolve(this.#afterAppend());
+    const { isolation } = this;
+    return isolation === undefined ? this.#waiters.wait(endOffset) : Promise.resolve(isolation);
+  }
+
+  watch(watcher: PartitionWatcher): void {
+    this.#watchers.add(watcher);
+  }
+
+  unwatch(watcher: PartitionWatcher): void {
+    this.#watchers.delete(watcher);
+  }
+
+  /** Applies new metadata and settings. */
+  update(image: PartitionImage, settings: TopicSettings): void {
+    if (this.#closedBy !== undefined) return;
+    const before = this.#image;
+    if (settings !== this.#settings) {
+      this.#settings = settings;
+      this.log.updateConfig(settings.log);
+    }
+    this.#image = image;
+    if (before.leader === image.leader && before.leaderEpoch === image.leaderEpoch) {
+      if (image.leader === this.#context.self) this.#observeIsr(before.isr, image.isr);
+      this.leading?.metadataChanged(image, this.#leaderSettings);
+      return;
+    }
+    const gone = failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      `the leader of ${partitionName(this.topic, this.index)} changed before the batch was committed`,
+    );
+    this.#leaveRole(failure('FENCED_LEADER_EPOCH', `leader epoch ${before.leaderEpoch} has ended`));
+    this.#waiters.fail(gone);
+    this.#change();
+    this.#disturb();
+  }
+
+  #observeIsr(before: readonly BrokerId[], now: readonly BrokerId[]): void {
+    const { observer } = this.#context;
+    if (observer === undefined || before === now) return;
+    if (before.some((id) => !now.includes(id))) observer.isrChanged('shrunk');
+    if (now.some((id) => !before.includes(id))) observer.isrChanged('expanded');
+  }
+
+  /** Called when a broker was registered, fenced, unfenced or began to shut down. */
+  brokersChanged(): void {
+    this.leading?.metadataChanged(this.#image, this.#leaderSettings);
+  }
+
+  /** Called when the log start offset advanced. Wakes readers below it and tells followers to delete the same records. */
+  logStartMoved(): void {
+    this.#role?.logStartMoved();
+    this.#disturb();
+  }
+
+  /** Stops serving because the topic is deleted or the node is closing. All waiting requests fail with `why`. */
+  close(why: Failure): void {
+    if (this.#closedBy !== undefined) return;
+    this.#closedBy = why;
+    this.#leaveRole(why);
+    this.#waiters.fail(why);
+    this.#disturb();
+  }
+
+  describe(): ReplicaDescription {
+    const { log, topic, topicId, index } = this;
+    return {
+      topic,
+      topicId,
+      partition: index,
+      isLeader: this.isLeader,
+      inSync: this.inSyncReplicas.includes(this.#context.self),
+      leaderEpoch: this.leaderEpoch,
+      leaderEpochs: log.leaderEpochs,
+      standing: this.#standing(),
+      logStartOffset: log.logStartOffset,
+      highWatermark: this.highWatermark,
+      lastStableOffset: this.lastStableOffset,
+      logEndOffset: log.logEndOffset,
+      flushedOffset: log.flushedOffset,
+      sizeBytes: log.sizeBytes,
+      segmentCount: log.segmentCount,
+      delayedPurges: log.delayedPurges,
+      damage: this.repair.status,
+      oldestTransactionMs: log.oldestTransaction?.lastTimestamp,
+    };
+  }
+
+  #standing(): ReplicaDescription['standing'] {
+    const role = this.#role;
+    switch (role?.role) {
+      case undefined:
+        return { role: 'changing' };
+      case 'leader':
+        return {
+          role: 'leader',
+          epochStartOffset: role.epochStartOffset,
+          isIsolated: role.isIsolated,
+          followers: role.followers(),
+          refusal: this.checkAppend('all'),
+        };
+      case 'follower':
+        return { role: 'follower', leader: role.leader, state: role.state, refusal: role.refusal };
+    }
+  }
+
+  /**
+   * How long the cleaner keeps tombstones and transaction markers for other replicas. It only cleans committed records, which all in-sync
+   * replicas have. Followers wait, too, because they can become the leader. If the metadata is outdated or the time runs out, the replica that
+   * has missed them copies the partition again.
+   */
+  get #purgeDelayMs(): number {
+    const { inSyncReplicas } = this;
+    if (this.#image.replicas.every((id) => inSyncReplicas.includes(id))) return 0;
+    return this.leading?.hasFollowerCatchingUp === true ? NO_LIMIT : this.#context.settings.purgeWaitMs;
+  }
+
+  get #leaderSettings(): LeaderSettings {
+    return {
+      minInsyncReplicas: this.#settings.minInsyncReplicas(this.#image.replicas.length),
+      replicaLagTimeMaxMs: this.#context.settings.lagTimeMaxMs,
+    };
+  }
+
+  #leaveRole(why: Failure): void {
+    const role = this.#role;
+    if (role === undefined) return;
+    this.#keptHighWatermark = role.highWatermark;
+    this.#role = undefined;
+    if (role.role === 'leader') {
+      role.end(why);
+      this.#leaderships.ended(this, role);
+    } else role.end();
+  }
+
+  /** Waits until the log is quiet, then begins the role of the current epoch. */
+  #change(): void {
+    if (this.log.isQuiet) {
+      this.#takeRole();
+      return;
+    }
+    const { leaderEpoch } = this.#image;
+    this.log.quiet().then(
+      () => {
+        if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#takeRole();
+      },
+      // The log folder is then offline and the process ends.
+      (cause: unknown) => this.#context.onError(cause, `taking a role in ${this.log.name}`),
+    );
+  }
+
+  #takeRole(): void {
+    const { leader, leaderEpoch } = this.#image;
+    const { self } = this.#context;
+    if (this.#closedBy !== undefined || leader === -1) return;
+    const { log, topicId, index } = this;
+    const shared = { context: this.#context, topicId, index, log, highWatermark: this.#boundHighWatermark() };
+    if (leader === self) {
+      const role = new LeadingReplica({
+        ...shared,
+        image: this.#image,
+        settings: this.#leaderSettings,
+        isThrottled: () => isThrottledReplica(this.#settings.leaderThrottled, index, self),
+        onHighWatermark: (from) => this.#highWatermarkMoved(role, from),
+        onShortfall: (why) => this.#fellShort(this.#withName(why)),
+        onIsolation: () => this.#isolationChanged(role),
+      });
+      this.#role = role;
+      role.begin();
+      this.#context.exchange.rolesChanged();
+      this.#leaderships.began(this, role);
+    } else {
+      const onLogStart = (): void => {
+        this.#disturb();
+        // The replica may have got another role during the deletion. The new leader must learn of it, too.
+        if (this.#role !== role) this.#role?.logStartMoved();
+      };
+      const role = new FollowingReplica({
+        ...shared,
+        leader,
+        leaderEpoch,
+        codecs: this.#codecs,
+        isThrottled: () =>
+          isThrottledReplica(this.#settings.followerThrottled, index, self) &&
+          !this.#image.isr.includes(self),
+        onLogStart,
+      });
+      this.#role = role;
+      role.begin();
+    }
+  }
+
+  /** The last known high watermark, limited to the offsets in the log. */
+  #boundHighWatermark(): Offset {
+    const { logStartOffset, nextOffset } = this.log;
+    const bounded = Math.min(Math.max(this.#keptHighWatermark, logStartOffset), nextOffset);
+    return bounded as Offset;
+  }
+
+  #highWatermarkMoved(role: LeadingReplica, from: Offset): void {
+    if (this.#role !== role) return;
+    const bytes = this.#waiters.passed(role.highWatermark, () => this.#afterAppend());
+    this.#readableBytes += bytes;
+    const stable = this.#stable.advance(this.lastStableOffset, role.highWatermark, bytes);
+    // Appends of earlier leaders are not counted in bytes, so wake all watchers.
+    if (from < role.epochStartOffset) this.#disturb();
+    else {
+      for (const watcher of [...this.#watchers]) {
+        watcher.progressed(bytes);
+        if (stable !== undefined) watcher.stabilized?.(stable);
+      }
+    }
+  }
+
+  #isolationChanged(role: LeadingReplica): void {
+    const { isolation } = this;
+    if (this.#role !== role || isolation === undefined) return;
+    this.#fellShort(isolation);
+    this.#disturb();
+  }
+
+  #fellShort(why: Failure): void {
+    this.#waiters.refuse(why);
+    for (const watcher of [...this.#watchers]) watcher.fellShort?.(why);
+  }
+
+  /** The ISR may have shrunk below the minimum between append and commit. The outcome is then unknown (KIP-966 §minISR). */
+  #afterAppend(): Failure | undefined {
+    const failed = this.leading?.checkCommitted();
+    return failed === undefined ? undefined : this.#withName(failed);
+  }
+
+  #withName(failed: Failure): Failure {
+    return { ...failed, message: `${partitionName(this.topic, this.index)}: ${failed.message}` };
+  }
+
+  #disturb(): void {
+    this.#disturbances += 1;
+    for (const watcher of [...this.#watchers]) watcher.disturbed();
+  }
+}
+
+export const endOf = (lastOffset: Offset): Offset => (lastOffset + 1) as Offset;

@@ -1,0 +1,197 @@
+// The one way in which a broker writes records for a user outside of a Produce request: dead letters, scheduled and recurring records.
+//
+// Contract: a write passes the validation of Produce, and the ACLs and the produce quota that its owner has at that moment. All three are checked
+// on this broker, which then sends the batch to the leader. Headers of schedules have no effect. Nothing is retried here.
+
+import { byteString, integer, struct, uuid, type Owner } from '@tidemark/codec';
+import {
+  failure,
+  isFailure,
+  type ErrorName,
+  type Failure,
+  type PartitionIndex,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import { requestKinds, defaultPeerRequestLimits } from '@tidemark/quorum';
+import type { RecordHeader } from '@tidemark/record';
+import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../calls/index.ts';
+import type { ReplicaManager } from '../replica-manager.ts';
+import { checkProducible } from './produce.ts';
+
+export interface InternalProducerOptions extends CallContext {
+  /** Resolves when `image` contains everything that was committed at the time of the call. */
+  readonly readBarrier: () => Promise<unknown>;
+  readonly replicas: Pick<ReplicaManager, 'appendAccepted' | 'validate'>;
+}
+
+/** The ACLs and quotas that also apply to the requests of clients. */
+export interface OwnerPolicy {
+  /** Returns undefined if the operation is allowed. */
+  authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
+  /** Returns undefined unless the header names a topic for replies that the owner may not use. */
+  authorizeHeader(owner: Owner, header: RecordHeader): Failure | undefined;
+  /** The time until `producer_byte_rate` allows the next write, in ms. */
+  throttleMs(owner: Owner): number;
+  charge(owner: Owner, bytes: number): void;
+}
+
+export interface WriteIntent {
+  readonly topicId: TopicId;
+  /** Undefined: no ACL and no quota applies, because the request is older than owners or was charged when it was produced. */
+  readonly owner: Owner | undefined;
+  /** The topic from which the content is copied. The owner must be allowed to read it. */
+  readonly source?: TopicName | undefined;
+}
+
+export interface InternalWrite extends WriteIntent {
+  readonly partition: PartitionIndex;
+  /** Returns one batch. Called only if the write is permitted and not throttled, and the partition has a leader. */
+  readonly batch: () => Promise<Uint8Array | Failure>;
+  /** Produce has accepted these records for this topic, so they are not validated again. */
+  readonly isAccepted?: boolean;
+  /** Bytes that the broker has added to the content. They do not count against `max.message.bytes`. */
+  readonly addedBytes?: number;
+}
+
+export type Unwritten =
+  /** The owner's quota is used up for this time, unless it is raised. */
+  | { readonly type: 'throttled'; readonly throttleMs: number }
+  /** The same write may succeed soon. The batch may have been appended. */
+  | { readonly type: 'retriable'; readonly error: Failure }
+  /**
+   * The error lasts until an operator changes something. It concerns this batch, or all of the owner's writes to the topic. UNKNOWN_TOPIC_ID: the
+   * topic was deleted. This attempt has appended nothing.
+   */
+  | { readonly type: 'rejected'; readonly scope: 'batch' | 'destination'; readonly error: Failure };
+
+export type WriteOutcome = { readonly type: 'written' } | Unwritten;
+
+interface AppendRequest {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly bytes: Uint8Array;
+}
+
+const TIMEOUT_MS = 10_000;
+/** Leaves room for the other fields of the request. */
+const MAX_REMOTE_BYTES = defaultPeerRequestLimits.maxCallBytes - 1024;
+
+/** The leader rejects this batch every time. Its other errors concern the partition and pass. */
+const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
+  'DUPLICATE_SEQUENCE_NUMBER',
+  'INVALID_PRODUCER_EPOCH',
+  'MESSAGE_TOO_LARGE',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'RECORD_LIST_TOO_LARGE',
+]);
+
+const codec = struct<AppendRequest>({
+  topicId: uuid<TopicId>(),
+  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  bytes: byteString,
+});
+
+export class InternalProducer {
+  readonly #options: InternalProducerOptions;
+  readonly #calls: BrokerCalls<AppendRequest, undefined>;
+  #policy: OwnerPolicy | undefined;
+
+  constructor(options: InternalProducerOptions) {
+    this.#options = options;
+    this.#calls = batchedCalls(options, {
+      kind: requestKinds.internalWrites,
+      timeoutMs: TIMEOUT_MS,
+      request: codec,
+      handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
+    });
+  }
+
+  /** Until then, writes with an owner are retriable. */
+  usePolicy(policy: OwnerPolicy): void {
+    this.#policy = policy;
+  }
+
+  /** Why a write would not be attempted now. Charges nothing. */
+  check({ topicId, owner, source }: WriteIntent): Unwritten | undefined {
+    const topic = this.#options.image().topicById(topicId)?.name;
+    if (topic === undefined) return retriable(failure('UNKNOWN_TOPIC_ID'));
+    const internal = checkProducible(topic);
+    if (internal !== undefined) return { type: 'rejected', scope: 'destination', error: internal };
+    if (owner === undefined) return undefined;
+    const policy = this.#policy;
+    if (policy === undefined)
+      return retriable(failure('BROKER_NOT_AVAILABLE', 'this broker is still starting'));
+    const denied =
+      policy.authorize(owner, 'write', topic) ??
+      (source === undefined ? undefined : policy.authorize(owner, 'read', source));
+    if (denied !== undefined) return { type: 'rejected', scope: 'destination', error: denied };
+    const throttleMs = policy.throttleMs(owner);
+    return throttleMs > 0 ? { type: 'throttled', throttleMs } : undefined;
+  }
+
+  /** The error with which Produce would reject the batch. See `InternalWrite.addedBytes`. */
+  validate(topic: TopicName, batch: Uint8Array, addedBytes = 0): Failure | undefined {
+    return checkProducible(topic) ?? this.#options.replicas.validate(topic, batch, addedBytes);
+  }
+
+  /** The error with which Produce would reject these headers of the owner. Call `check` first. */
+  authorizeHeaders(owner: Owner, headers: readonly RecordHeader[]): Failure | undefined {
+    return headers.map((header) => this.#policy?.authorizeHeader(owner, header)).find(isFailure);
+  }
+
+  /** For batches with records of several owners. Call `check` for each of them first. */
+  charge(owner: Owner, bytes: number): void {
+    this.#policy?.charge(owner, bytes);
+  }
+
+  /** Makes one attempt with acks=all. The owner is charged for every batch that is sent. */
+  async write(write: InternalWrite): Promise<WriteOutcome> {
+    const { self, image, readBarrier } = this.#options;
+    const { topicId, partition, owner } = write;
+    // The topic may be newer than the metadata of this broker.
+    const barrier = image().topicById(topicId) === undefined ? await readBarrier() : undefined;
+    if (isFailure(barrier)) return retriable(barrier);
+    const topic = image().topicById(topicId);
+    if (topic === undefined) {
+      return {
+        type: 'rejected',
+        scope: 'destination',
+        error: failure('UNKNOWN_TOPIC_ID', 'the topic was deleted'),
+      };
+    }
+    const blocked = this.check(write);
+    if (blocked !== undefined) return blocked;
+    const leader = leaderOf(topic, partition);
+    if (isFailure(leader)) return retriable(leader);
+    const bytes = await write.batch();
+    if (isFailure(bytes)) return retriable(bytes);
+    // Other writes may have used up the quota in the meantime.
+    const blockedNow = this.check(write);
+    if (blockedNow !== undefined) return blockedNow;
+    const error =
+      (write.isAccepted === true ? undefined : this.validate(topic.name, bytes, write.addedBytes)) ??
+      (leader === self ? undefined : checkSendable(bytes));
+    if (error !== undefined) return { type: 'rejected', scope: 'batch', error };
+    if (owner !== undefined) this.charge(owner, bytes.length);
+    const failed = await this.#calls.call(leader, { topicId, partition, bytes });
+    if (failed === undefined) return { type: 'written' };
+    return BATCH_ERRORS.has(failed.error)
+      ? { type: 'rejected', scope: 'batch', error: failed }
+      : retriable(failed);
+  }
+
+  #append({ topicId, partition, bytes }: AppendRequest, timeoutMs: number): Promise<Failure | undefined> {
+    const address = { topic: undefined, topicId, partition };
+    // The log modifies the bytes, and the caller may send them again.
+    return this.#options.replicas.appendAccepted(address, bytes.slice(), timeoutMs);
+  }
+}
+
+const retriable = (error: Failure): Unwritten => ({ type: 'retriable', error });
+
+function checkSendable({ length }: Uint8Array): Failure | undefined {
+  if (length <= MAX_REMOTE_BYTES) return undefined;
+  const message = `The batch has ${length} bytes, but a broker can send at most ${MAX_REMOTE_BYTES} to another one.`;
+  return failure('MESSAGE_TOO_LARGE', message);
+}

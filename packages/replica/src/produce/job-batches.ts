@@ -1,0 +1,154 @@
+// Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences do not change.
+
+import { ANONYMOUS, NO_LIMIT } from '@tidemark/config';
+import { encodeUtf8, isFailure, joinBytes, sizeOfParts, type Failure, type Offset } from '@tidemark/core';
+import {
+  BatchBuilder,
+  compactBatch,
+  emptiedBatch,
+  isScheduledBatch,
+  JOB_ID_HEADER,
+  JOB_OWNER_HEADER,
+  jobHeaders,
+  readBatchHeader,
+  RecordCursor,
+  rewriteBatch,
+  type Codecs,
+  type JobHeaders,
+  type ValidatedBatch,
+} from '@tidemark/record';
+import { decodePayload, readHidden, type SourcePosition } from '@tidemark/schedule';
+
+/** The fields with which a producer's open transaction is recognized. */
+export interface JobTransaction {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+export interface StoredJob extends JobHeaders {
+  /** As in the receipt of the producer. */
+  readonly offset: number;
+  readonly timestampMs: number;
+  /** Only for a delayed job: where it waits until `__schedules` has accepted it. */
+  readonly source: SourcePosition | undefined;
+  /** The producer whose transaction contains the job. */
+  readonly transactionOf: number | undefined;
+}
+
+/** The batches of a produce request for one partition. */
+export interface Batches {
+  readonly bytes: Uint8Array;
+  readonly batches: readonly ValidatedBatch[];
+}
+
+/** The jobs with IDs in a batch of the log, also delayed ones. Errors: those of `RecordCursor`. */
+export function jobsIn(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] | Failure {
+  const header = readBatchHeader(batch);
+  const jobs: StoredJob[] = [];
+  if (isScheduledBatch(header)) {
+    const hidden = readHidden(batch, codecs);
+    if (isFailure(hidden)) return hidden;
+    for (const { payload, offset, source, transactionOf } of hidden) {
+      const job = jobHeaders(decodePayload(payload).headers);
+      if (job === undefined) continue;
+      jobs.push({
+        id: job.id,
+        owner: job.owner,
+        offset,
+        timestampMs: header.maxTimestamp,
+        source,
+        transactionOf,
+      });
+    }
+    return jobs;
+  }
+  const transactionOf = header.isTransactional ? header.producerId : undefined;
+  const cursor = cursorOn(batch, codecs);
+  while (cursor.next()) {
+    const job = cursor.headerCount === 0 ? undefined : jobHeaders(cursor.headers());
+    if (job === undefined) continue;
+    const { offset, timestampMs } = cursor;
+    jobs.push({ id: job.id, owner: job.owner, offset, timestampMs, source: undefined, transactionOf });
+  }
+  return cursor.failure ?? jobs;
+}
+
+/** The IDs in a request, by the index of their record in it, and whether one of these records names an owner. Stops after more than `maxCount`. */
+export function requestedIds(
+  request: Batches,
+  codecs: Codecs,
+  maxCount: number,
+): { readonly ids: ReadonlyMap<number, string>; readonly hasOwner: boolean } {
+  const ids = new Map<number, string>();
+  let hasOwner = false;
+  let first = 0;
+  for (const { at, sizeBytes, partitionLeaderEpoch, recordCount, hasJobId } of request.batches) {
+    // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
+    rewriteBatch(request.bytes, at, 0 as Offset, partitionLeaderEpoch);
+    const cursor = cursorOn(request.bytes.subarray(at, at + sizeBytes), codecs);
+    while (hasJobId === true && ids.size <= maxCount && cursor.next()) {
+      const job = jobHeaders(cursor.headers());
+      if (job === undefined) continue;
+      ids.set(first + cursor.offset, job.id);
+      hasOwner ||= job.owner !== ANONYMOUS;
+    }
+    first += recordCount;
+  }
+  return { ids, hasOwner };
+}
+
+/** The request with `owner` as the last header of each job with an ID. */
+export function withOwner({ bytes, batches }: Batches, owner: string, codecs: Codecs): Uint8Array {
+  const added = { key: JOB_OWNER_HEADER, value: encodeUtf8(owner) };
+  const changed = batches.map((batch) => {
+    const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
+    if (batch.hasJobId !== true) return sent;
+    const builder = new BatchBuilder({ capacityBytes: 2 * sent.length });
+    const cursor = cursorOn(sent, codecs);
+    while (cursor.next()) {
+      const headers = cursor.headers();
+      const hasId = headers.some(({ key }) => key === JOB_ID_HEADER);
+      const kept = hasId ? [...headers.filter(({ key }) => key !== JOB_OWNER_HEADER), added] : headers;
+      builder.append(Math.max(-1, cursor.timestampMs), cursor.key(), cursor.value(), kept);
+    }
+    const { compression, producerId, producerEpoch, baseSequence, isTransactional } = batch;
+    return builder.build({ compression, codecs, producerId, producerEpoch, baseSequence, isTransactional });
+  });
+  return joinBytes(changed, sizeOfParts(changed));
+}
+
+/** The request without the records that have these indexes in it. They leave gaps, as after compaction. */
+export function withoutRecords(
+  { bytes, batches }: Batches,
+  indexes: readonly number[],
+  codecs: Codecs,
+): Batches | Failure {
+  const dropped = new Set(indexes);
+  const parts: Uint8Array[] = [];
+  const changed: ValidatedBatch[] = [];
+  let [first, at] = [0, 0];
+  for (const batch of batches) {
+    const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
+    const shift = first - batch.baseOffset;
+    const rest = compactBatch(sent, {
+      codecs,
+      isKept: ({ offset }) => !dropped.has(offset + shift),
+      deleteHorizonMs: NO_LIMIT,
+    });
+    if (!rest.ok) return rest;
+    const part = rest.kept === 'some' ? rest.bytes : rest.kept === 'all' ? sent : emptiedBatch(sent);
+    const header = rest.kept === 'all' ? batch : readBatchHeader(part);
+    changed.push({ ...header, at, hasMarkedHeader: batch.hasMarkedHeader === true });
+    parts.push(part);
+    first += batch.recordCount;
+    at += part.length;
+  }
+  return { bytes: joinBytes(parts, sizeOfParts(parts)), batches: changed };
+}
+
+/** The batch has been validated. */
+function cursorOn(batch: Uint8Array, codecs: Codecs): RecordCursor {
+  const cursor = new RecordCursor({ codecs, checkCrcs: false });
+  cursor.load(batch);
+  return cursor;
+}

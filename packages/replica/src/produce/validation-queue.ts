@@ -1,0 +1,147 @@
+// Validates compressed batches without blocking the event loop: small ones within a budget per turn, the others on the `BatchWorker`.
+// Contract: the result is that of `validateBatches`. The requests of a partition finish in call order. Waiting requests hold no copies, and stay
+// charged to `queued.max.request.bytes`.
+
+import type { Clock } from '@tidemark/core';
+import { LoopBudget, type BatchWorker } from '@tidemark/log';
+import {
+  BATCH_HEADER_BYTES,
+  batchCompression,
+  batchSizeBytes,
+  BatchValidation,
+  uncheckedHeaders,
+  type BatchFault,
+  type RejectedBatches,
+  type ValidatedBatch,
+  type ValidatedBatches,
+  type ValidationRules,
+} from '@tidemark/record';
+import type { Partition } from '../partition.ts';
+
+export type ValidationResult = ValidatedBatches | RejectedBatches;
+
+export interface ValidationRequest {
+  readonly partition: Partition;
+  readonly bytes: Uint8Array;
+  readonly rules: ValidationRules;
+  /** See `ProduceRequest`. */
+  readonly chargeTime: ((workedMs: number) => void) | undefined;
+}
+
+export class ValidationQueue {
+  readonly #clock: Clock;
+  readonly #worker: BatchWorker;
+  readonly #budget: LoopBudget;
+  /** The last waiting request of each partition. */
+  readonly #last = new Map<Partition, Promise<void>>();
+
+  constructor(clock: Clock, worker: BatchWorker) {
+    this.#clock = clock;
+    this.#worker = worker;
+    this.#budget = new LoopBudget(clock, worker.inlineBytes);
+  }
+
+  /** If false, the caller can validate and append the batches now. */
+  isNeeded(partition: Partition, bytes: Uint8Array): boolean {
+    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length;) {
+      if (batchCompression(bytes, at) !== 'none') return true;
+      at += Math.max(BATCH_HEADER_BYTES, batchSizeBytes(bytes, at));
+    }
+    return this.#last.has(partition);
+  }
+
+  /** Calls `proceed` with the result, during this call if possible. The next request does not wait for a promise that `proceed` returns. */
+  validate<T>(
+    request: ValidationRequest,
+    proceed: (result: ValidationResult) => T | Promise<T>,
+  ): T | Promise<T> {
+    const { partition } = request;
+    const validation = new BatchValidation(request.bytes, request.rules);
+    const previous = this.#last.get(partition);
+    const large = previous === undefined ? this.#checkInline(request, validation) : undefined;
+    if (previous === undefined && validation.result !== undefined) return proceed(validation.result);
+
+    let release: () => void;
+    const done = new Promise<void>((resolve) => (release = resolve));
+    this.#last.set(partition, done);
+    const finish = async (): Promise<T> => {
+      let outcome: T | Promise<T>;
+      try {
+        await previous;
+        const result = await this.#checkRest(request, validation, large);
+        // The topic may have been replaced by one with other rules.
+        outcome = proceed(partition.checkLeader(undefined) ?? result);
+      } finally {
+        if (this.#last.get(partition) === done) this.#last.delete(partition);
+        release();
+      }
+      return outcome;
+    };
+    return finish();
+  }
+
+  /** Checks batches while the budget lasts. Stops at a batch that the worker must check, and returns it. */
+  #checkInline({ bytes, rules }: ValidationRequest, validation: BatchValidation): ValidatedBatch | undefined {
+    while (validation.result === undefined && this.#budget.pause === undefined) {
+      const startedMs = this.#clock.monotonicMs();
+      const batch = validation.next();
+      const records =
+        batch && this.#budget.inflate(bytesOf(batch, bytes), rules.codecs, rules.maxInflatedBytes);
+      if (batch !== undefined && records !== undefined) validation.checkRecords(batch, records);
+      this.#budget.spend(startedMs);
+      if (records === undefined) return batch;
+    }
+    return undefined;
+  }
+
+  async #checkRest(
+    request: ValidationRequest,
+    validation: BatchValidation,
+    first: ValidatedBatch | undefined,
+  ): Promise<ValidationResult> {
+    for (let large = first; ;) {
+      // Also without a large batch, so that partitions that are already waiting get the next turn first.
+      await (large && this.#checkOnWorker(request, validation, large));
+      while (validation.result === undefined && this.#budget.pause !== undefined) await this.#budget.pause;
+      const result = validation.result ?? request.partition.checkLeader(undefined);
+      if (result !== undefined) return result;
+      const startedMs = this.#clock.monotonicMs();
+      large = this.#checkInline(request, validation);
+      request.chargeTime?.(this.#clock.monotonicMs() - startedMs);
+    }
+  }
+
+  /** Each task is a single batch, so that partitions take turns on the worker. */
+  async #checkOnWorker(
+    request: ValidationRequest,
+    validation: BatchValidation,
+    header: ValidatedBatch,
+  ): Promise<void> {
+    const { headerRule } = request.rules;
+    // Functions cannot be sent to another thread.
+    const rules = { ...request.rules, codecs: undefined, headerRule: undefined };
+    const { result, workedMs } = await this.#worker.run({
+      name: 'check',
+      batch: bytesOf(header, request.bytes),
+      options: { header, rules, keyPrefix: headerRule?.keyPrefix },
+    });
+    request.chargeTime?.(workedMs);
+    if (!result.ok) {
+      validation.finish(header, { error: result.error, text: `could not be validated. ${result.message}` });
+      return;
+    }
+    let denied: BatchFault | undefined;
+    if (headerRule !== undefined) {
+      const checkedMs = await this.#budget.forEach(uncheckedHeaders(result), (each) => {
+        denied = headerRule.check(each);
+        return denied === undefined;
+      });
+      request.chargeTime?.(checkedMs);
+    }
+    validation.finish(result.header, denied ?? result.fault);
+  }
+}
+
+function bytesOf({ at, sizeBytes }: ValidatedBatch, bytes: Uint8Array): Uint8Array {
+  return bytes.subarray(at, at + sizeBytes);
+}

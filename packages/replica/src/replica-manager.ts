@@ -1,0 +1,619 @@
+// Entry point for the partitions on this node: produce, fetch, offsets, DeleteRecords and descriptions. Follows the metadata image and
+// schedules retention, cleaning and checkpoints on the Clock port. The request paths are in their own files; this one connects them and
+// sets their limits.
+
+import { ByteBudget, PeriodicTask } from '@tidemark/async';
+import type { ReplicationThrottleRates } from '@tidemark/config';
+import type {
+  AlterPartitionCommand,
+  MetadataImage,
+  ReportOfflineReplicasCommand,
+  ResponseTo,
+  TopicImage,
+} from '@tidemark/controller';
+import {
+  failure,
+  type BrokerEpoch,
+  type BrokerId,
+  type Clock,
+  type Failure,
+  isFailure,
+  type Offset,
+  type PartitionIndex,
+  TidemarkError,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import { saysDiskFull, type BatchWorker, type LogFolder } from '@tidemark/log';
+import { METADATA_TOPIC, type PeerRequests, type PeerChannel } from '@tidemark/quorum';
+import { readBatchHeader, type Codecs } from '@tidemark/record';
+import type { ReadBarrier } from './fetch/beyond-end.ts';
+import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
+import { FetchSession } from './fetch/fetch-session.ts';
+import { FetchPath, type Fetching } from './fetch/fetch.ts';
+import { HostedPartitions, type Unopened } from './hosted-partitions.ts';
+import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
+import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
+import type { Partition, LeadershipListener } from './partition.ts';
+import { FirstSequences } from './produce/first-sequences.ts';
+import type { JobAdmission } from './produce/job-admission.ts';
+import { committedWithin, ProducePath, type ProducedSchedules, type Production } from './produce/produce.ts';
+import { TransactionJoins } from './produce/transaction-joins.ts';
+import type {
+  TransactionGate,
+  TransactionMarker,
+  TransactionPartition,
+  TransactionPartitions,
+} from './produce/transactions.ts';
+import { ValidationQueue } from './produce/validation-queue.ts';
+import type { ReplicaObserver } from './replica-observer.ts';
+import { IsrProposals } from './replication/isr-proposals.ts';
+import { Leaderships } from './replication/leaderships.ts';
+import type { ReplicaContext } from './replication/replica-context.ts';
+import { ReplicaExchange } from './replication/replica-exchange.ts';
+import { ReplicaTicker } from './replication/replica-ticker.ts';
+import { ReplicaVerifier } from './replication/replica-verifier.ts';
+import { ReplicationQuota } from './replication/replication-quota.ts';
+import type { ReplicationSettings } from './replication/replication-settings.ts';
+import type {
+  DeleteRecordsOutcome,
+  DeleteRecordsPartition,
+  EpochEndOutcome,
+  EpochEndPartition,
+  FetchRequest,
+  ListOffsetsOutcome,
+  ListOffsetsPartition,
+  PartitionAddress,
+  ProduceRequest,
+  ReplicaDescription,
+} from './requests.ts';
+import { RetentionFloors } from './retention-floors.ts';
+import type { TopicSettings } from './topic-settings.ts';
+
+export interface ReplicaLimits {
+  /** `queued.max.request.bytes`: limit of produce bytes in processing, over all connections. */
+  readonly maxRequestBytes: number;
+  /** `queued.max.response.bytes`: limit of fetched bytes that are not sent yet, over all connections. */
+  readonly maxResponseBytes: number;
+  /** `fetch.max.bytes` */
+  readonly maxFetchBytes: number;
+  /** `max.inflated.batch.bytes` */
+  readonly maxInflatedBatchBytes: number;
+  readonly maxBatchesPerPartition: number;
+  /** Maximum number of waiting long polls. */
+  readonly maxWaitingFetches: number;
+  /** Maximum number of requests, and of fetches, that queue for memory. */
+  readonly maxQueuedForMemory: number;
+  readonly maxPartitionsPerStream: number;
+}
+
+export interface ReplicaIntervals {
+  /** `log.retention.check.interval.ms` */
+  readonly retentionMs: number;
+  /** `log.cleaner.backoff.ms`; Infinity if `log.cleaner.enable` is false. */
+  readonly cleanMs: number | ((image: MetadataImage) => number);
+  /** `log.flush.offset.checkpoint.interval.ms` */
+  readonly checkpointMs: number;
+  /** `replica.high.watermark.checkpoint.interval.ms` */
+  readonly highWatermarkMs: number;
+}
+
+/** Source of the metadata image, implemented by the controller side of the runtime. */
+export interface MetadataSource {
+  readonly image: MetadataImage;
+  /** Calls the listener after every change, in order. Returns an unsubscribe function. */
+  onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;
+}
+
+export interface ReplicaManagerOptions {
+  readonly self: BrokerId;
+  /** Epoch of this broker incarnation. */
+  readonly brokerEpoch: BrokerEpoch;
+  readonly clock: Clock;
+  /** Channel for replication between brokers. This class is its only receiver. */
+  readonly peers: PeerChannel;
+  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
+  readonly replication: ReplicationSettings;
+  /** Sends a command to the active controller. */
+  readonly submit: <C extends AlterPartitionCommand | ReportOfflineReplicasCommand>(
+    command: C,
+    timeoutMs: number,
+  ) => Promise<ResponseTo<C> | Failure>;
+  /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
+  readonly isIsolated: () => boolean;
+  readonly readBarrier: ReadBarrier;
+  readonly folder: LogFolder;
+  readonly metadata: MetadataSource;
+  readonly codecs: Codecs;
+  /** Without it, all batches are validated during the call of `produce`. */
+  readonly batchWorker?: BatchWorker | undefined;
+  readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
+  /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */
+  readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
+  readonly limits: ReplicaLimits;
+  readonly intervals: ReplicaIntervals;
+  /** Receives measurements. Optional. */
+  readonly observer?: ReplicaObserver | undefined;
+  /** Called when a background task failed and will continue, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
+/** Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within the bounds below. */
+const TICKS_IN_LAG_TIME = 20;
+const MIN_TICK_MS = 10;
+const MAX_TICK_MS = 250;
+/** Interval for retrying logs that an operator can repair, e.g. because of missing permissions or files. */
+const OPEN_AGAIN_MS = 10_000;
+/** Interval of the isolation check, in ms. Isolation is also checked on every append and acknowledgement. */
+const ISOLATION_CHECK_MS = 200;
+
+export class ReplicaManager implements TransactionPartitions {
+  readonly #options: ReplicaManagerOptions;
+  readonly #hosted: HostedPartitions;
+  readonly #proposals: IsrProposals;
+  readonly #ticker: ReplicaTicker;
+  readonly #leaderships = new Leaderships();
+  readonly #exchange: ReplicaExchange;
+  readonly #quotas = { leader: new ReplicationQuota(), follower: new ReplicationQuota() };
+  readonly #purgatory: FetchPurgatory;
+  readonly #offline: OfflineReplicas;
+  readonly #joins: TransactionJoins;
+  readonly #firstSequences: FirstSequences;
+  readonly #produce: ProducePath;
+  readonly #fetch: FetchPath;
+  readonly #tasks: PeriodicTask[] = [];
+  readonly #isolationListeners = new Set<() => void>();
+  /** The last result of `isIsolated`. */
+  #wasIsolated = false;
+  /** Whether `isIsolated` has returned different results since the last periodic check. */
+  #hasIsolationChanged = false;
+  #unfollow: () => void = () => undefined;
+  #isClosed = false;
+  /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
+  readonly requestBudget: ByteBudget;
+  /** Reserved by fetches. The code that sends the response gives the bytes back. */
+  readonly responseBudget: ByteBudget;
+  /** What retention, compaction and DeleteRecords must keep. */
+  readonly floors: RetentionFloors;
+
+  constructor(options: ReplicaManagerOptions) {
+    const { self, brokerEpoch, clock, limits, replication, onError } = options;
+    this.#options = options;
+    const { lagTimeMaxMs, requestTimeoutMs } = replication;
+    this.#proposals = new IsrProposals({
+      self,
+      brokerEpoch,
+      requestTimeoutMs,
+      submit: options.submit,
+      onError,
+    });
+    const tickMs = Math.min(MAX_TICK_MS, Math.max(MIN_TICK_MS, Math.floor(lagTimeMaxMs / TICKS_IN_LAG_TIME)));
+    this.#ticker = new ReplicaTicker(clock, tickMs);
+    this.#exchange = new ReplicaExchange({
+      brokerEpoch,
+      clock,
+      buffers: options.folder.buffers,
+      channel: options.peers,
+      quota: this.#quotas.leader,
+      settings: replication,
+      find: (topicId, index, leaderEpoch) => this.#hosted.findLeading(topicId, index, leaderEpoch),
+      onError,
+    });
+    const verifier = new ReplicaVerifier({
+      clock,
+      requests: options.requests,
+      requestTimeoutMs,
+      findLog: (request) => {
+        const partition = this.#hosted.find({ ...request, topic: undefined });
+        return isFailure(partition) ? undefined : partition.log;
+      },
+      onError,
+    });
+    const context: ReplicaContext = {
+      self,
+      brokerEpoch,
+      clock,
+      settings: replication,
+      brokers: (id) => this.#hosted.image.broker(id),
+      image: () => this.#hosted.image,
+      exchange: this.#exchange,
+      proposals: this.#proposals,
+      ticker: this.#ticker,
+      verifier,
+      quotas: this.#quotas,
+      isIsolated: () => this.isIsolated,
+      doLeadersCheckPurges: () => this.#hosted.image.allows('purgeCheck'),
+      observer: options.observer,
+      onError,
+    };
+    this.#hosted = new HostedPartitions({
+      context,
+      leaderships: this.#leaderships,
+      codecs: options.codecs,
+      folder: options.folder,
+      image: options.metadata.image,
+      settings: options.settings,
+      formerProducersEnd: (topic) => this.#firstSequences.formerProducersEnd(topic),
+      onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
+    });
+    this.#offline = new OfflineReplicas({
+      ...{ self, brokerEpoch, requestTimeoutMs, submit: options.submit, onError },
+      image: () => this.#hosted.image,
+      offline: () => this.#hosted.unopened(),
+      open: () => this.#hosted.all(),
+    });
+    const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
+    this.floors = new RetentionFloors({ clock, find, image: () => this.image });
+    this.requestBudget = new ByteBudget(
+      limits.maxRequestBytes,
+      limits.maxQueuedForMemory,
+      limits.maxRequestBytes,
+    );
+    this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
+    this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
+    this.#joins = new TransactionJoins();
+    this.#firstSequences = new FirstSequences(clock, () => this.image);
+    this.#leaderships.follow({
+      began: ({ log }) => log.boundForgottenProducers(this.image.nextProducerId),
+      ended: () => undefined,
+    });
+    this.#produce = new ProducePath(
+      find,
+      clock,
+      options.codecs,
+      () => this.image,
+      limits,
+      this.#joins,
+      this.#firstSequences,
+      options.observer,
+      options.batchWorker && new ValidationQueue(clock, options.batchWorker),
+    );
+    this.#fetch = new FetchPath(
+      find,
+      this.#purgatory,
+      this.responseBudget,
+      limits.maxFetchBytes,
+      options.readBarrier,
+    );
+  }
+
+  /** Opens the partitions in the current image, removes the other ones that this broker has created, and follows the image until `close`. */
+  async start(): Promise<void> {
+    const { clock, intervals, metadata, onError } = this.#options;
+    await this.#removeStrays();
+    if (this.#isOver()) return;
+    this.#unfollow = metadata.onImage((image, previous) => {
+      const { self } = this.#options;
+      const isSame = (broker: BrokerId | ''): boolean =>
+        image.brokerConfigs(broker) === previous.brokerConfigs(broker);
+      if (!isSame('') || !isSame(self)) this.#setQuotas(image);
+      this.#firstSequences.imageChanged(image, previous);
+      this.#hosted.apply(image);
+    });
+    this.#setQuotas(metadata.image);
+    this.#hosted.apply(metadata.image);
+    await this.#hosted.settled();
+    if (this.#isOver()) return;
+    const every = (intervalMs: number | (() => number), doing: string, run: () => Promise<void>): void => {
+      this.#tasks.push(new PeriodicTask(clock, intervalMs, run, (cause) => onError(cause, doing)));
+    };
+    every(intervals.retentionMs, 'retention', () => this.#retain());
+    const { cleanMs } = intervals;
+    if (cleanMs !== Infinity) {
+      every(typeof cleanMs === 'number' ? cleanMs : () => cleanMs(metadata.image), 'cleaning', () =>
+        this.#clean(),
+      );
+    }
+    every(intervals.checkpointMs, 'checkpoint', () => this.#options.folder.checkpoint());
+    every(intervals.highWatermarkMs, 'high watermark checkpoint', () => this.#saveHighWatermarks());
+    every(REPORT_OFFLINE_MS, 'checking for replicas that are damaged or not open', () => {
+      for (const { repair } of this.#hosted.all()) repair.check();
+      this.#offline.report();
+      return Promise.resolve();
+    });
+    every(OPEN_AGAIN_MS, 'opening replicas again', () => {
+      this.#hosted.openAgain('later');
+      return Promise.resolve();
+    });
+    every(ISOLATION_CHECK_MS, 'looking for the controller', () => this.#lookIsolated());
+  }
+
+  /** The image that the partitions have applied. Requests are answered from it. */
+  get image(): MetadataImage {
+    return this.#hosted.image;
+  }
+
+  produce(request: ProduceRequest): Production {
+    return this.#produce.produce(request);
+  }
+
+  /** The error with which `produce` would reject the batches, also for a topic without a replica here. See `ProducePath.validate`. */
+  validate(topic: TopicName, bytes: Uint8Array, addedBytes: number): Failure | undefined {
+    const { clock, metadata, settings } = this.#options;
+    const valid = this.#produce.validate(settings(metadata.image, topic), bytes, clock.wallMs(), addedBytes);
+    return valid.ok ? undefined : valid;
+  }
+
+  useTransactionGate(gate: TransactionGate): void {
+    this.#joins.gate = gate;
+  }
+
+  /** From now on, records with a schedule are hidden. */
+  useSchedules(schedules: ProducedSchedules): void {
+    this.#produce.schedules = schedules;
+  }
+
+  useJobAdmission(admission: JobAdmission): void {
+    this.#produce.jobAdmission = admission;
+  }
+
+  appendMarker(
+    { topic, topicId, partition: index }: TransactionPartition,
+    marker: TransactionMarker,
+    timeoutMs: number,
+  ): Promise<Failure | undefined> {
+    const partition = this.#hosted.find({ topic, topicId, partition: index });
+    if (isFailure(partition)) return Promise.resolve(partition);
+    const refused = partition.checkLeader(undefined) ?? partition.checkAppend('all');
+    if (refused !== undefined) return Promise.resolve(refused);
+    this.#joins.ending(partition, marker);
+    const appended = partition.appendMarker(marker);
+    if (!appended.ok) return Promise.resolve(appended);
+    return committedWithin(partition, appended, { clock: this.#options.clock, timeoutMs });
+  }
+
+  /** Appends a batch of an `InternalProducer`, which has validated it. */
+  appendAccepted(
+    address: PartitionAddress,
+    bytes: Uint8Array,
+    timeoutMs: number,
+  ): Promise<Failure | undefined> {
+    const partition = this.#hosted.find(address);
+    if (isFailure(partition)) return Promise.resolve(partition);
+    const refused = partition.checkLeader(undefined) ?? partition.checkAppend('all');
+    if (refused !== undefined) return Promise.resolve(refused);
+    const batch = { at: 0, ...readBatchHeader(bytes) };
+    const appended = partition.append(bytes, [batch], { mayExceedSegment: true });
+    if (!appended.ok) return Promise.resolve(appended);
+    return committedWithin(partition, appended, { clock: this.#options.clock, timeoutMs });
+  }
+
+  fetch(request: FetchRequest): Fetching {
+    return this.#fetch.fetch(request);
+  }
+
+  openFetchSession(): FetchSession {
+    return new FetchSession(
+      (address) => this.#hosted.find(address),
+      this.#options.clock,
+      this.responseBudget,
+      this.#options.limits.maxPartitionsPerStream,
+      this.#options.readBarrier,
+    );
+  }
+
+  listOffsets(requests: readonly ListOffsetsPartition[]): Promise<readonly ListOffsetsOutcome[]> {
+    return Promise.all(requests.map((each) => listOffset(this.#hosted.find(each.address), each)));
+  }
+
+  offsetForLeaderEpoch(requests: readonly EpochEndPartition[]): readonly EpochEndOutcome[] {
+    return requests.map((each) => endOfEpoch(this.#hosted.find(each.address), each));
+  }
+
+  /** The idempotent producers of a partition. Any replica can answer. */
+  producers(address: PartitionAddress): Partition['log']['producers'] | Failure {
+    const partition = this.#hosted.find(address);
+    return isFailure(partition) ? partition : partition.log.producers;
+  }
+
+  deleteRecords(
+    requests: readonly DeleteRecordsPartition[],
+    timeoutMs: number,
+  ): Promise<readonly DeleteRecordsOutcome[]> {
+    const limit = { clock: this.#options.clock, timeoutMs, floors: this.floors };
+    return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
+  }
+
+  /** Whether the controller has not answered this broker for a whole session timeout. The image may then be outdated. */
+  get isIsolated(): boolean {
+    const isIsolated = this.#options.isIsolated();
+    // The caller may keep this result. The next check must correct it, even if the state has changed back by then.
+    if (isIsolated !== this.#wasIsolated) this.#hasIsolationChanged = true;
+    this.#wasIsolated = isIsolated;
+    return isIsolated;
+  }
+
+  /** Calls the listener when the broker becomes isolated. Returns an unsubscribe function. */
+  onIsolated(listener: () => void): () => void {
+    this.#isolationListeners.add(listener);
+    return () => this.#isolationListeners.delete(listener);
+  }
+
+  /** An open local partition. For external observers such as checkers. */
+  partition(topic: string, index: PartitionIndex): Partition | undefined {
+    const found = this.#hosted.find({ topic: topic as TopicName, topicId: undefined, partition: index });
+    return isFailure(found) ? undefined : found;
+  }
+
+  /** An open local partition, or why it cannot be used. The caller checks the leadership. */
+  findPartition(address: PartitionAddress): Partition | Failure {
+    return this.#hosted.find(address);
+  }
+
+  findTopic(name: TopicName | undefined, id: TopicId | undefined): TopicImage | Failure {
+    return this.#hosted.findTopic(name, id);
+  }
+
+  /** Describes all local replicas, or those of the given topics. */
+  describeReplicas(topics?: ReadonlySet<string>): readonly ReplicaDescription[] {
+    const descriptions: ReplicaDescription[] = [];
+    for (const partition of this.#hosted.all()) {
+      if (topics !== undefined && !topics.has(partition.topic)) continue;
+      descriptions.push(partition.describe());
+    }
+    return descriptions;
+  }
+
+  /** Local replicas that failed to open, with the reason. */
+  unopenedReplicas(topics?: ReadonlySet<string>): readonly Unopened[] {
+    return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));
+  }
+
+  /** Called when a full disk has room again. Retries logs that could not be opened because of it. */
+  roomFound(): void {
+    this.#hosted.openAgain('roomy');
+  }
+
+  /** Calls the listener when leaderships begin and end. Call this before `start` to get all events. Returns an unsubscribe function. */
+  followLeaderships(listener: LeadershipListener): () => void {
+    return this.#leaderships.follow(listener);
+  }
+
+  /** Resolves when the local partitions of the topic are open or have failed to open. */
+  whenHosted(topicId: TopicId): Promise<void> {
+    return this.#hosted.whenHosted(topicId);
+  }
+
+  /** Memory used by logs in bytes: tail caches and appends that are not written yet. */
+  get logMemory(): { readonly tailBytes: number; readonly pendingBytes: number } {
+    const { tailBytes, pendingBytes } = this.#options.folder;
+    return { tailBytes, pendingBytes };
+  }
+
+  get waitingFetches(): number {
+    return this.#purgatory.waitingCount;
+  }
+
+  /** Ends all long polls and rejects requests that queue for memory, for a shutdown. Appends in progress continue. */
+  drain(): void {
+    this.#purgatory.close();
+    this.requestBudget.close();
+    this.responseBudget.close();
+  }
+
+  /** Called when the disk failed. Fails all waiting requests and rejects new ones. */
+  storageFailed(): void {
+    this.#hosted.close(
+      failure('KAFKA_STORAGE_ERROR', 'the log directory of this broker is offline because its disk failed'),
+    );
+  }
+
+  /**
+   * Fails all waiting requests and stops following the image. Can be called before `start` has finished. The caller closes the log folder.
+   */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#options.folder.stopCleaning();
+    this.#unfollow();
+    this.drain();
+    this.#hosted.close(failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down'));
+    this.#exchange.close();
+    this.#proposals.close();
+    this.#ticker.close();
+    await Promise.all(this.#tasks.map((task) => task.close()));
+    await this.#hosted.settled();
+    await this.#saveHighWatermarks();
+  }
+
+  /** A method, so that the flag is read again after every await. */
+  #isOver(): boolean {
+    return this.#isClosed;
+  }
+
+  #setQuotas(image: MetadataImage): void {
+    const { leaderBytesPerSecond, followerBytesPerSecond } = this.#options.throttle(image);
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#quotas.leader.setRate(leaderBytesPerSecond, nowMs);
+    this.#quotas.follower.setRate(followerBytesPerSecond, nowMs);
+  }
+
+  /** Does not wait, so that an unavailable leader delays no other partition. The next run uses the result. */
+  #refreshFloors(): void {
+    const { onError } = this.#options;
+    this.floors
+      .refresh(this.#hosted.all())
+      .catch((cause: unknown) => onError(cause, 'requesting retention floors'));
+  }
+
+  async #retain(): Promise<void> {
+    this.#refreshFloors();
+    const nowMs = this.#options.clock.wallMs();
+    for (const partition of [...this.#hosted.all()]) {
+      const start = partition.log.logStartOffset;
+      try {
+        const updating = this.floors.update(partition, 'retention');
+        if (updating !== undefined) await updating;
+        const removableEnd = (): Offset => this.floors.removableEnd(partition, 'retention');
+        await partition.log.runRetention(nowMs, removableEnd(), removableEnd);
+      } catch (cause) {
+        // Only this log failed. Retention must continue for the others, or the disk fills up.
+        this.#options.onError(cause, `retention of ${partition.log.name}`);
+      }
+      if (partition.log.logStartOffset !== start) partition.logStartMoved();
+    }
+  }
+
+  /** Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run. */
+  async #clean(): Promise<void> {
+    const { clock, folder } = this.#options;
+    this.#refreshFloors();
+    for (const partition of [...this.#hosted.all()]) {
+      const updating = this.floors.update(partition, 'compaction');
+      if (updating !== undefined) await updating;
+    }
+    const removableEnds = (): Map<string, Offset> =>
+      new Map(
+        [...this.#hosted.all()].map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
+      );
+    for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
+      const known = removableEnds();
+      // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and are not cleaned.
+      const report = await folder.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
+      type = report?.type;
+    }
+  }
+
+  async #saveHighWatermarks(): Promise<void> {
+    const { folder } = this.#options;
+    const moved = new Map<string, Offset>();
+    for (const { log, highWatermark } of this.#hosted.all()) {
+      if (folder.savedHighWatermark(log.name) !== highWatermark) moved.set(log.name, highWatermark);
+    }
+    if (moved.size > 0) await folder.saveHighWatermarks(moved);
+  }
+
+  #lookIsolated(): Promise<void> {
+    const { isIsolated } = this;
+    if (this.#hasIsolationChanged) {
+      this.#hasIsolationChanged = false;
+      for (const { leading } of this.#hosted.all()) leading?.lookIsolated();
+      if (isIsolated) for (const listener of [...this.#isolationListeners]) listener();
+    }
+    return Promise.resolve();
+  }
+
+  /** Removes directories of partitions that were deleted or moved while this broker was down. Other directories are reported and kept. */
+  async #removeStrays(): Promise<void> {
+    const { folder, onError } = this.#options;
+    // The metadata log is in the same folder but belongs to the controller.
+    const partitions = [...folder.listPartitions(), ...folder.listMissingPartitions()].filter(
+      ({ topic }) => topic !== METADATA_TOPIC,
+    );
+    for (const stray of this.#hosted.strays(partitions)) {
+      if (this.#isOver()) return;
+      try {
+        const [what, doing] = (await folder.deletePartition(stray))
+          ? [`${stray} does not belong to any topic`, 'removing a stray partition']
+          : [
+              `the directory ${stray} is not a partition of this broker and is left alone`,
+              'checking the log directory',
+            ];
+        onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
+      } catch (cause) {
+        // A remaining directory is harmless and the next start retries. A broker with a full disk must still serve reads.
+        if (!saysDiskFull(cause)) throw cause;
+        onError(cause, `removing the stray partition ${stray}`);
+      }
+    }
+  }
+}

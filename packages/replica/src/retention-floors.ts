@@ -1,0 +1,184 @@
+// The retention floor of a partition is the lowest offset that a named holder still needs. Retention, compaction and DeleteRecords stop there.
+//
+// Contract: the floor applies on every replica, because each can become the leader. Nothing is stored. A holder that does not know what it
+// needs, after a restart or on a follower, holds everything that it may need. Followers then get the exact floor from their leader.
+
+import { integer, listOf, struct, uuid } from '@tidemark/codec';
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  isFailure,
+  type BrokerId,
+  type Clock,
+  type Failure,
+  type LeaderEpoch,
+  type Offset,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, type BrokerCalls, type CallContext } from './calls/index.ts';
+import type { Partition } from './partition.ts';
+import type { PartitionAddress } from './requests.ts';
+
+/** How records are removed. */
+export type Removal = 'retention' | 'compaction' | 'deleteRecords';
+
+export interface RetentionHolder {
+  /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
+  readonly name: string;
+  /**
+   * The first offset from `from` on that the holder may need in this replica; Infinity if there is none. Called on leaders and followers, for
+   * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
+   */
+  neededFrom(partition: Partition, from: Offset, removal: Removal): number;
+  /** Called on the leader before retention or compaction, which waits for it. */
+  update?(partition: Partition, removal: Removal): Promise<void> | undefined;
+}
+
+export interface RetentionFloor {
+  readonly holder: string;
+  readonly offset: Offset;
+}
+
+export interface RetentionFloorsOptions {
+  readonly clock: Clock;
+  readonly image: () => MetadataImage;
+  readonly find: (address: PartitionAddress) => Partition | Failure;
+}
+
+interface FloorQuery {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+const TIMEOUT_MS = 10_000;
+const POLL_MS = 10;
+
+const requestCodec = listOf(
+  struct<FloorQuery>({
+    topicId: uuid<TopicId>(),
+    partition: integer<PartitionIndex>(2 ** 31 - 1),
+    leaderEpoch: integer<LeaderEpoch>(2 ** 31 - 1),
+  }),
+);
+/** For each query, the offset below which nothing is needed. 0 if the broker is not the leader in that epoch. */
+const responseCodec = listOf(integer<Offset>(Number.MAX_SAFE_INTEGER));
+
+export class RetentionFloors {
+  readonly #options: RetentionFloorsOptions;
+  readonly #holders: RetentionHolder[] = [];
+  /** What the leaders of followed partitions have reported. After an unclean election, the same offsets can have other records. */
+  readonly #reported = new WeakMap<
+    Partition,
+    { readonly leaderEpoch: LeaderEpoch; readonly offset: Offset }
+  >();
+  /** Leaders with a request in flight. */
+  readonly #pending = new Set<BrokerId>();
+  #calls: BrokerCalls<readonly FloorQuery[], readonly Offset[]> | undefined;
+
+  constructor(options: RetentionFloorsOptions) {
+    this.#options = options;
+  }
+
+  /** Call this before the partitions are opened. */
+  add(holder: RetentionHolder): void {
+    this.#holders.push(holder);
+  }
+
+  /** From now on, this broker reports its floors to followers, and `refresh` has an effect. */
+  connect(context: CallContext): void {
+    this.#calls = brokerCalls(context, {
+      kind: requestKinds.retentionFloors,
+      timeoutMs: TIMEOUT_MS,
+      request: requestCodec,
+      response: () => responseCodec,
+      handle: (queries) => Promise.resolve(queries.map((query) => this.#report(query))),
+    });
+  }
+
+  /** Undefined if nothing is held. */
+  of(partition: Partition, removal: Removal): RetentionFloor | undefined {
+    const reported = this.#reported.get(partition);
+    const released = reported?.leaderEpoch === partition.leaderEpoch ? reported.offset : 0;
+    const from = Math.max(partition.log.logStartOffset, released) as Offset;
+    let floor: RetentionFloor | undefined;
+    for (const holder of this.#holders) {
+      const offset = holder.neededFrom(partition, from, removal) as Offset;
+      if (offset < (floor?.offset ?? Infinity)) floor = { holder: holder.name, offset };
+    }
+    return floor;
+  }
+
+  /** Records below this offset are committed and not held, so that they may be removed. */
+  removableEnd(partition: Partition, removal: Removal): Offset {
+    return Math.min(partition.highWatermark, this.of(partition, removal)?.offset ?? Infinity) as Offset;
+  }
+
+  /** Lets the holders find out what they need. Undefined if there is nothing to wait for. */
+  update(partition: Partition, removal: Removal): Promise<unknown> | undefined {
+    if (!partition.isLeader) return undefined;
+    const updates = this.#holders.flatMap((holder) => holder.update?.(partition, removal) ?? []);
+    return updates.length === 0 ? undefined : Promise.all(updates);
+  }
+
+  /** For DeleteRecords. Resolves with undefined as soon as nothing below `endOffset` is held, or with the floor after about `timeoutMs`. */
+  async released(
+    partition: Partition,
+    endOffset: Offset,
+    timeoutMs: number,
+  ): Promise<RetentionFloor | undefined> {
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    for (;;) {
+      const floor = this.of(partition, 'deleteRecords');
+      if (floor === undefined || floor.offset >= endOffset) return undefined;
+      if (!partition.isLeader || clock.monotonicMs() >= endMs) return floor;
+      await new Promise<void>((resolve) => void clock.setTimer(POLL_MS, resolve));
+    }
+  }
+
+  /**
+   * Requests the floors of the followed partitions in which committed records are held. A failed request is not retried before the next call.
+   * At `metadata.version` 1, only the log start offset of the leader releases records.
+   */
+  async refresh(partitions: Iterable<Partition>): Promise<void> {
+    const image = this.#options.image();
+    if (!image.allows('retentionFloors')) return;
+    const byLeader = new Map<BrokerId, Partition[]>();
+    for (const partition of partitions) {
+      if (partition.isToLead || this.removableEnd(partition, 'compaction') === partition.highWatermark)
+        continue;
+      const leader = (partition.leaderHint?.leaderId ?? -1) as BrokerId;
+      if (leader < 0 || this.#pending.has(leader)) continue;
+      const held = byLeader.get(leader) ?? [];
+      held.push(partition);
+      byLeader.set(leader, held);
+    }
+    await Promise.all([...byLeader].map(([leader, held]) => this.#request(leader, held)));
+  }
+
+  async #request(leader: BrokerId, partitions: readonly Partition[]): Promise<void> {
+    if (this.#calls === undefined) return;
+    const queries = partitions.map(({ topicId, index, leaderEpoch }) => ({
+      topicId,
+      partition: index,
+      leaderEpoch,
+    }));
+    this.#pending.add(leader);
+    const offsets = await this.#calls.call(leader, queries);
+    this.#pending.delete(leader);
+    if (isFailure(offsets)) return;
+    for (const [at, partition] of partitions.entries()) {
+      const offset = offsets[at];
+      if (offset !== undefined)
+        this.#reported.set(partition, { leaderEpoch: queries[at]!.leaderEpoch, offset });
+    }
+  }
+
+  #report({ topicId, partition: index, leaderEpoch }: FloorQuery): Offset {
+    const partition = this.#options.find({ topic: undefined, topicId, partition: index });
+    if (isFailure(partition) || partition.checkLeader(leaderEpoch) !== undefined) return 0 as Offset;
+    return this.removableEnd(partition, 'compaction');
+  }
+}

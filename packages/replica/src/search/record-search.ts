@@ -1,0 +1,165 @@
+// Searches partitions for clients, so that they need not read all records.
+//
+// Contract: searches wait for each other and take at most half of the event loop's time. Each one ends after a limited time, and the client
+// continues at `nextOffset`. Search indexes change only how much is read. The caller gives `foundBytes` back to the budget when the response
+// was sent.
+
+import type { ByteBudget } from '@tidemark/async';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  type Clock,
+  type Failure,
+  type IsolationLevel,
+  type Offset,
+} from '@tidemark/core';
+import { parseSelector, type RecordFilter } from '@tidemark/filter';
+import { RecordCursor, type Codecs } from '@tidemark/record';
+import { readableEnd, readPartition } from '../fetch/partition-read.ts';
+import { deliverableBatches } from '../fetch/read-batches.ts';
+import type { Partition } from '../partition.ts';
+import type { ReplicaManager } from '../replica-manager.ts';
+import type { FetchOutcome, PartitionAddress } from '../requests.ts';
+import { Pace } from './pace.ts';
+import { SearchIndexing } from './search-indexing.ts';
+import { SearchPage } from './search-page.ts';
+
+export interface RecordSearchOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly replicas: Pick<ReplicaManager, 'findPartition'> & {
+    readonly responseBudget: Pick<ByteBudget, 'take'>;
+  };
+}
+
+export interface RecordSearchRequest {
+  readonly address: PartitionAddress;
+  readonly fromOffset: Offset;
+  /** The offset after the last one to search. */
+  readonly endOffset: Offset;
+  /** A record must match all of them. See the package `filter` for the language. */
+  readonly selectors: readonly string[];
+  readonly isolationLevel: IsolationLevel;
+  readonly maxRecords: number;
+  /** Whether the client has given up. */
+  readonly isCancelled: () => boolean;
+}
+
+const MAX_FOUND_BYTES = 1024 * 1024;
+const READ_BYTES = 1024 * 1024;
+/** Time for one request, including pauses, in ms. */
+const SEARCH_MS = 500;
+/** Takes about a millisecond. */
+const RECORDS_PER_STEP = 5_000;
+
+export class RecordSearch {
+  readonly #options: RecordSearchOptions;
+  readonly #indexing: SearchIndexing;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(options: RecordSearchOptions) {
+    this.#options = options;
+    this.#indexing = new SearchIndexing(options.clock, options);
+  }
+
+  /**
+   * INVALID_REQUEST for an invalid selector. OFFSET_NOT_AVAILABLE if the range begins after the last record that can be read, for example on a
+   * new leader.
+   */
+  search(request: RecordSearchRequest): Promise<SearchPage | Failure> {
+    const filters: RecordFilter[] = [];
+    for (const selector of request.selectors) {
+      const parsed = parseSelector(selector);
+      if (!parsed.ok) return Promise.resolve(failure('INVALID_REQUEST', parsed.message));
+      if (parsed.filter !== undefined) filters.push(parsed.filter);
+    }
+    const page = new SearchPage(filters, request.fromOffset, {
+      ...{ endOffset: request.endOffset, maxRecords: request.maxRecords, maxBytes: MAX_FOUND_BYTES },
+    });
+    const found = this.#turn.then(() => this.#found(request, page));
+    this.#turn = found.catch(() => undefined);
+    return found;
+  }
+
+  async #found(request: RecordSearchRequest, page: SearchPage): Promise<SearchPage | Failure> {
+    const pace = new Pace(this.#options.clock);
+    const failed = await this.#run(request, page, pace);
+    page.workedMs = pace.workedMs;
+    // The client gets the error when it continues.
+    if (failed !== undefined && page.nextOffset === request.fromOffset) return failed;
+    const { responseBudget } = this.#options.replicas;
+    if (page.foundBytes === 0 || (await responseBudget.take(page.foundBytes))) return page;
+    return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
+  }
+
+  /** Searches until the page or the time is over. */
+  async #run(request: RecordSearchRequest, page: SearchPage, pace: Pace): Promise<Failure | undefined> {
+    const { clock, codecs } = this.#options;
+    const endMs = clock.monotonicMs() + SEARCH_MS;
+    // The log has checked the batches.
+    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    while (!page.isOver() && clock.monotonicMs() < endMs && !request.isCancelled()) {
+      const partition = this.#options.replicas.findPartition(request.address);
+      if (isFailure(partition)) return partition;
+      // Retention may have deleted records since the client has asked for the offsets.
+      page.advance(partition.log.logStartOffset);
+      if (page.isOver()) return undefined;
+      pace.begin();
+      const maxBytes = await this.#skip(partition, request, page);
+      await pace.keep();
+      // The next segment may have an index, too.
+      if (maxBytes === 0 || page.isOver()) continue;
+      const outcome = await this.#read(partition, request.isolationLevel, page.nextOffset, maxBytes);
+      if (isFailure(outcome)) return outcome;
+      pace.begin();
+      for (const { part, from, to, lastOffset } of deliverableBatches(outcome)) {
+        cursor.load(part.subarray(from, to), page.nextOffset);
+        while (page.search(cursor, RECORDS_PER_STEP)) await pace.keep();
+        if (cursor.failure !== undefined || page.isOver()) return cursor.failure;
+        page.searchedBytes += to - from;
+        page.advance(lastOffset + 1);
+        await pace.keep();
+      }
+      page.advance(outcome.nextOffset);
+    }
+    return undefined;
+  }
+
+  /**
+   * Advances to the next batches that may match, according to the index of the segment. Returns how much to read from there on: 0 if the rest of
+   * the segment was skipped.
+   */
+  async #skip(partition: Partition, request: RecordSearchRequest, page: SearchPage): Promise<number> {
+    const { terms, nextOffset } = page;
+    // Later records may not be committed yet, and may still be replaced by others.
+    const upTo = Math.min(request.endOffset, readableEnd(partition, request.isolationLevel)) as Offset;
+    // Only the leader may answer. The read returns the error.
+    const isRefused = nextOffset >= upTo || partition.checkLeader(undefined) !== undefined;
+    if (terms.length === 0 || isRefused) return READ_BYTES;
+    const { log } = partition;
+    const plan = await log.search.plan({ from: nextOffset, upTo, terms, maxBytes: READ_BYTES });
+    if (!plan.isIndexed) {
+      if (plan.indexable !== undefined) this.#indexing.request(log, plan.indexable);
+      return READ_BYTES;
+    }
+    page.skippedBytes += plan.skippedBytes;
+    page.advance(plan.offset);
+    return plan.offset === upTo ? READ_BYTES : plan.sizeBytes;
+  }
+
+  /** The partition can be deleted or move away during a pause. */
+  async #read(
+    partition: Partition,
+    isolationLevel: IsolationLevel,
+    offset: Offset,
+    maxBytes: number,
+  ): Promise<FetchOutcome | Failure> {
+    const range = { offset, currentLeaderEpoch: undefined, isolationLevel, maxBytes, atLeastOne: true };
+    const outcome = await readPartition(partition, range);
+    if (outcome.failure !== undefined) return outcome.failure;
+    if (outcome.sizeBytes > 0) return outcome;
+    const name = partitionName(partition.topic, partition.index);
+    return failure('OFFSET_NOT_AVAILABLE', `offset ${offset} of ${name} cannot be read yet`);
+  }
+}

@@ -1,0 +1,75 @@
+// A topic's configuration in the form that partitions use. Computed once per change, not per request.
+
+import {
+  minInsyncReplicas,
+  NO_LIMIT,
+  throttledReplicas,
+  type ThrottledReplicas,
+  type TopicConfig,
+} from '@tidemark/config';
+import type { CleanupPolicy, LogConfig } from '@tidemark/log';
+
+export interface TopicSettings {
+  readonly log: LogConfig;
+  /** The topic is compacted, so records without a key are rejected. */
+  readonly requiresKeys: boolean;
+  /** `max.message.bytes`: maximum size of a batch as sent, in bytes. */
+  readonly maxBatchBytes: number;
+  readonly timestampType: 'CreateTime' | 'LogAppendTime';
+  /** Maximum difference between a CreateTime and the broker's time, before and after it, in ms. */
+  readonly timestampBeforeMaxMs: number;
+  readonly timestampAfterMaxMs: number;
+  /** `share.record.ttl.ms`: the age at which records expire for share groups, in ms. Infinity: never. */
+  readonly recordTtlMs: number;
+  /** `share.retention.groups` */
+  readonly retentionGroups: readonly string[];
+  /** Returns the number of in-sync replicas required for acks=all, for the given replication factor. */
+  readonly minInsyncReplicas: (replicaCount: number) => number;
+  /** Replicas whose replication traffic is throttled, on the leader and on the follower. */
+  readonly leaderThrottled: ThrottledReplicas;
+  readonly followerThrottled: ThrottledReplicas;
+}
+
+/** `producerIdExpirationMs` is the broker's `producer.id.expiration.ms`. Topics cannot override it. */
+export function topicSettings(config: TopicConfig, producerIdExpirationMs: number): TopicSettings {
+  const cleanupPolicy = cleanupPolicyOf(config.get('cleanup.policy'));
+  // A topic with neither policy keeps all records, as in Kafka.
+  const keepsAll = config.get('cleanup.policy').length === 0;
+  return {
+    log: {
+      segmentBytes: config.get('segment.bytes'),
+      segmentMs: config.get('segment.ms'),
+      segmentIndexBytes: config.get('segment.index.bytes'),
+      indexIntervalBytes: config.get('index.interval.bytes'),
+      retentionMs: keepsAll ? NO_LIMIT : config.get('retention.ms'),
+      retentionBytes: keepsAll ? NO_LIMIT : config.get('retention.bytes'),
+      flushPolicy: config.get('flush.policy'),
+      flushMessages: config.get('flush.messages'),
+      flushMs: config.get('flush.ms'),
+      fileDeleteDelayMs: config.get('file.delete.delay.ms'),
+      producerIdExpirationMs,
+      cleanupPolicy,
+      minCleanableDirtyRatio: config.get('min.cleanable.dirty.ratio'),
+      deleteRetentionMs: config.get('delete.retention.ms'),
+      minCompactionLagMs: config.get('min.compaction.lag.ms'),
+      maxCompactionLagMs: config.get('max.compaction.lag.ms'),
+      messageTimestampType: config.get('message.timestamp.type'),
+      searchIndex: config.get('search.index.enable'),
+    },
+    requiresKeys: cleanupPolicy !== 'delete',
+    maxBatchBytes: config.get('max.message.bytes'),
+    timestampType: config.get('message.timestamp.type'),
+    timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),
+    timestampAfterMaxMs: config.get('message.timestamp.after.max.ms'),
+    recordTtlMs: config.get('share.record.ttl.ms'),
+    retentionGroups: config.get('share.retention.groups'),
+    minInsyncReplicas: (replicaCount) => minInsyncReplicas(config, replicaCount),
+    leaderThrottled: throttledReplicas(config.get('leader.replication.throttled.replicas')),
+    followerThrottled: throttledReplicas(config.get('follower.replication.throttled.replicas')),
+  };
+}
+
+function cleanupPolicyOf(policies: readonly string[]): CleanupPolicy {
+  if (!policies.includes('compact')) return 'delete';
+  return policies.includes('delete') ? 'compact,delete' : 'compact';
+}

@@ -1,8 +1,0 @@
-export * from '@tidemark/messages';
-export * from './definitions.ts';
-export * from './client/index.ts';
-export * from './server/index.ts';
-export * from './tls-material.ts';
-export * from './scram.ts';
-export type { ServerReflectionResponseOutput } from './generated/grpc/reflection/v1/ServerReflectionResponse.ts';
-export type { ServerReflectionRequest } from './generated/grpc/reflection/v1/ServerReflectionRequest.ts';

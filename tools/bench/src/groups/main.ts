@@ -1,0 +1,179 @@
+#!/usr/bin/env node
+// `make bench-groups`: compares consumer groups and share groups in Tidemark and Kafka, with three brokers each. Progress goes to stderr, the
+// result to stdout.
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import type { Cell } from '../cell.ts';
+import { run } from '../child.ts';
+import { choices, positive, runCommand } from '../command.ts';
+import { missingKafkaProgram, runKafkaTool } from '../kafka-jars.ts';
+import { startKafka } from '../kafka-system.ts';
+import { alignedTable, count, fixed } from '../report.ts';
+import { measureInTurn, range } from '../rounds.ts';
+import type { MeasuredSystem } from '../system.ts';
+import { startTidemark } from '../tidemark-system.ts';
+
+const USAGE = `usage: node tools/bench/dist/groups/main.js [options]
+
+Measures how long a new member of a group of twelve waits for its first record, and how much of the time of 100 queue workers is used.
+
+  --systems tidemark,kafka   systems to compare
+  --loads classic,consumer,queue
+                             joins with either group protocol, and jobs of a share group
+  --joins 5                  how often a member joins in each round
+  --jobs 20000               jobs of the workers in each round
+  --max-poll-records 1       jobs that a worker holds; with 2, it has the next one when it finishes a job
+  --rounds 2                 measure each system this many times in turn
+`;
+
+const BROKERS = 3;
+const MAX_SECONDS = 900;
+/** Each of thirteen members has two partitions. */
+const JOIN_PARTITIONS = 26;
+const QUEUE_PARTITIONS = 4;
+
+type Load = 'classic' | 'consumer' | 'queue';
+const LOADS: readonly Load[] = ['classic', 'consumer', 'queue'];
+const systems: Readonly<Record<string, () => Promise<MeasuredSystem>>> = {
+  tidemark: () => startTidemark({ brokers: BROKERS, maxSeconds: MAX_SECONDS, kafkaListener: true }),
+  kafka: () => startKafka(BROKERS, MAX_SECONDS),
+};
+
+interface Options {
+  readonly systems: readonly string[];
+  readonly loads: readonly Load[];
+  readonly joins: string;
+  readonly jobs: string;
+  readonly maxPollRecords: string;
+  readonly rounds: number;
+}
+
+interface Column {
+  /** Name in the JSON of the load programs. */
+  readonly name: string;
+  readonly title: string;
+  readonly text: (value: number) => string;
+}
+
+const JOIN_COLUMNS: readonly Column[] = [
+  { name: 'firstRecordMs', title: 'FIRST-RECORD-MS', text: count },
+  { name: 'pauseMs', title: 'OTHERS-PAUSE-MS', text: count },
+  { name: 'unreadMs', title: 'PARTITION-UNREAD-MS', text: count },
+];
+const QUEUE_COLUMNS: readonly Column[] = [
+  { name: 'used', title: 'WORKERS-TIME-%', text: (share) => fixed(share * 100, 1) },
+  { name: 'seconds', title: 'SECONDS', text: (seconds) => fixed(seconds, 1) },
+  { name: 'wrong', title: 'WRONG-ATTEMPTS', text: count },
+];
+
+interface Measurement {
+  readonly system: string;
+  readonly client: string;
+  readonly load: Load;
+  readonly figures: Readonly<Record<string, number>>;
+}
+
+function parse(): Options {
+  const { values } = parseArgs({
+    options: {
+      systems: { type: 'string', default: 'tidemark,kafka' },
+      loads: { type: 'string', default: 'classic,consumer,queue' },
+      joins: { type: 'string', default: '5' },
+      jobs: { type: 'string', default: '20000' },
+      'max-poll-records': { type: 'string', default: '1' },
+      rounds: { type: 'string', default: '2' },
+    },
+  });
+  const { joins, jobs } = values;
+  return {
+    ...{ joins, jobs, rounds: Number(values.rounds) },
+    maxPollRecords: String(positive('max-poll-records', values['max-poll-records'])),
+    systems: choices(values.systems, 'systems', Object.keys(systems)),
+    loads: choices(values.loads, 'loads', LOADS),
+  };
+}
+
+async function measure(name: string, options: Options): Promise<readonly Measurement[]> {
+  const system = await systems[name]!();
+  const results: Measurement[] = [];
+  try {
+    for (const load of options.loads) {
+      for (const client of system.servers === undefined ? ['java'] : ['java', 'tidemark']) {
+        process.stderr.write(`  ${load} with the client of ${client === 'java' ? 'Kafka' : 'Tidemark'}\n`);
+        const topic = `${load}-${client}`;
+        const partitions = load === 'queue' ? QUEUE_PARTITIONS : JOIN_PARTITIONS;
+        await system.createTopic(topic, topicOf(partitions));
+        const output = await runLoad(system, client, load, topic, options);
+        const lines = output.split('\n').filter((line) => line.startsWith('{'));
+        if (lines.length === 0) throw new Error(`the load program printed no measurements: ${output.trim()}`);
+        const figures = lines.map((line) => JSON.parse(line) as Measurement['figures']);
+        results.push(...figures.map((each) => ({ system: name, client, load, figures: each })));
+        await system.deleteTopic(topic);
+      }
+    }
+  } finally {
+    await system.stop();
+  }
+  return results;
+}
+
+const topicOf = (partitions: number): Cell => ({
+  ...{ partitions, replicas: BROKERS, acks: 'all', sizeBytes: 100 },
+  ...{ records: 0, rate: undefined, flush: 'os' },
+});
+
+async function runLoad(
+  system: MeasuredSystem,
+  client: string,
+  load: Load,
+  topic: string,
+  { joins, jobs, maxPollRecords }: Options,
+): Promise<string> {
+  const args = load === 'queue' ? [topic, 'workers', jobs, maxPollRecords] : [topic, load, joins];
+  if (client === 'java') {
+    const program = load === 'queue' ? 'QueueLoad.java' : 'JoinLoad.java';
+    const source = fileURLToPath(new URL(`../../load/${program}`, import.meta.url));
+    return runKafkaTool(source, [system.kafkaServers!, ...args], MAX_SECONDS * 1_000);
+  }
+  const program = load === 'queue' ? 'queue-load.js' : 'join-load.js';
+  const path = fileURLToPath(new URL(program, import.meta.url));
+  const { code, stdout, stderr } = await run(process.execPath, [path, system.servers!, ...args], {
+    maxMs: MAX_SECONDS * 1_000,
+  });
+  if (code !== 0) throw new Error(`${program} failed: ${stderr.trim().split('\n').at(-1)}`);
+  return stdout;
+}
+
+function render(results: readonly Measurement[]): string {
+  const joins = results.filter(({ load }) => load !== 'queue');
+  const work = results.filter(({ load }) => load === 'queue');
+  return [tableOf(joins, JOIN_COLUMNS), tableOf(work, QUEUE_COLUMNS)]
+    .filter((table) => table !== '')
+    .join('\n');
+}
+
+function tableOf(results: readonly Measurement[], columns: readonly Column[]): string {
+  if (results.length === 0) return '';
+  const keyOf = ({ load, system, client }: Measurement): string => `${load} ${system} ${client}`;
+  const rows = [...new Set(results.map(keyOf))].sort().map((key) => {
+    const group = results.filter((each) => keyOf(each) === key);
+    const rangeOf = ({ name, text }: Column): string => {
+      const values = group.map(({ figures }) => figures[name]!);
+      return range(values, text);
+    };
+    return [...key.split(' '), ...columns.map(rangeOf)];
+  });
+  return alignedTable([['LOAD', 'SYSTEM', 'CLIENT', ...columns.map(({ title }) => title)], ...rows]);
+}
+
+async function main(options: Options): Promise<void> {
+  const missing = missingKafkaProgram();
+  if (missing !== undefined) {
+    process.stdout.write(`skipped: ${missing} is not installed\n`);
+    return;
+  }
+  const results = await measureInTurn(options.rounds, options.systems, (name) => measure(name, options));
+  process.stdout.write(render(results));
+}
+
+await runCommand(USAGE, parse, main);

@@ -1,0 +1,352 @@
+// The faults of a chaos run. Each one ends before the next starts. At most one of the three nodes is down or isolated at a time. `skipped`
+// returns why a fault is not possible on this machine.
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Admin, PartitionOutcome } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import type { PeerLinks } from '@tidemark/launcher';
+import { eventually, type Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
+import { hangDisk, hangingCalls } from './hanging-disk.ts';
+import { fullIsr } from './in-sync.ts';
+import type { SmallDisk } from './small-disk.ts';
+
+export interface FaultContext {
+  readonly cluster: Cluster;
+  readonly links: PeerLinks;
+  readonly admin: Admin;
+  readonly topics: readonly string[];
+  /** Returns a random integer below `bound`. */
+  readonly draw: (bound: number) => number;
+  /** Duration of faults that the cluster detects immediately. */
+  readonly shortMs: number;
+  /** Duration of faults that the cluster detects when a session expires. It is longer than the session and the following recovery. */
+  readonly longMs: number;
+  /** A node with a small disk, or why no disk can be filled. */
+  readonly disk: { readonly node: ClusterNode; readonly small: SmallDisk } | string;
+  /** Why no disk can hang. Undefined if they can. */
+  readonly cannotHang?: string | undefined;
+}
+
+export interface Fault {
+  readonly name: string;
+  /**
+   * `progress`: one broker is down or isolated, and the others must continue. `none`: the fault ends before the cluster detects it, or no
+   * broker is lost.
+   */
+  readonly promise: 'progress' | 'none';
+  /** The fault keeps all replicas in sync. */
+  readonly isGentle?: true;
+  readonly skipped?: (context: FaultContext) => string | undefined;
+  /** Resolves when the fault has ended. Calls `told` with a description once it has started. */
+  readonly run: (context: FaultContext, told: (what: string) => void) => Promise<void>;
+}
+
+async function leaderOfSome({ cluster, admin, topics, draw }: FaultContext): Promise<ClusterNode> {
+  const described = await admin.describeTopic(topics[draw(topics.length)]!);
+  const led = described.partitions.filter(({ leaderId }) => leaderId >= 0);
+  return led.length === 0
+    ? cluster.nodes[draw(cluster.nodes.length)]!
+    : cluster.node(led[draw(led.length)]!.leaderId);
+}
+
+async function followerOfSome(context: FaultContext): Promise<ClusterNode> {
+  const leader = await leaderOfSome(context);
+  const others = context.cluster.nodes.filter((node) => node !== leader);
+  return others[context.draw(others.length)]!;
+}
+
+type Pick = (context: FaultContext) => Promise<ClusterNode> | ClusterNode;
+const anyNode: Pick = ({ cluster, draw }) => cluster.nodes[draw(cluster.nodes.length)]!;
+const controller: Pick = ({ cluster }) => cluster.leader(20_000);
+
+/** The node's port refuses connections until it is back, also through the links. */
+async function killed(
+  { links }: FaultContext,
+  node: ClusterNode,
+  meanwhile: () => Promise<void>,
+): Promise<void> {
+  await Promise.all([node.server.kill(), links.refuse(node.id)]);
+  await meanwhile();
+  await links.accept(node.id);
+  await node.start();
+}
+
+function kill(name: string, pick: Pick): Fault {
+  return {
+    name,
+    promise: 'progress',
+    run: async (context, told) => {
+      const node = await pick(context);
+      told(`node ${node.id}`);
+      await killed(context, node, () => pause(context.shortMs));
+    },
+  };
+}
+
+function freeze(
+  name: string,
+  promise: Fault['promise'],
+  lasts: (context: FaultContext) => number,
+  pick: Pick,
+): Fault {
+  return {
+    name,
+    promise,
+    run: async (context, told) => {
+      const node = await pick(context);
+      node.server.freeze();
+      told(`node ${node.id}`);
+      try {
+        await pause(lasts(context));
+      } finally {
+        node.server.resume();
+      }
+    },
+  };
+}
+
+function network(name: string, pick: Pick, begin: (links: PeerLinks, id: number) => void): Fault {
+  return {
+    name,
+    promise: 'progress',
+    run: async (context, told) => {
+      const node = await pick(context);
+      begin(context.links, node.id);
+      told(`node ${node.id}`);
+      try {
+        await pause(context.longMs);
+      } finally {
+        context.links.heal();
+      }
+    },
+  };
+}
+
+const rollingRestart: Fault = {
+  name: 'rolling-restart',
+  promise: 'none',
+  run: async ({ cluster, admin, topics }, told) => {
+    for (const node of cluster.nodes) {
+      told(`node ${node.id}`);
+      const code = await node.server.stop();
+      if (code !== 0) throw new Error(`node ${node.id} exited with ${code} on SIGTERM`);
+      await node.start();
+      await fullIsr(admin, topics, cluster.nodes.length, 60_000);
+    }
+  },
+};
+
+const INSIST_MS = 60_000;
+
+/** Retries while the cluster is busy, for example with the previous fault. */
+async function insist<T>(ask: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + INSIST_MS;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isPassing = error instanceof TidemarkError && error.retriable;
+      if (!isPassing || performance.now() > deadline) throw error;
+      await pause(250);
+    }
+  }
+}
+
+function checked(outcomes: readonly PartitionOutcome[]): void {
+  for (const { error } of outcomes) if (error !== undefined) throw error;
+}
+
+async function somePartition({ admin, topics, draw }: FaultContext): Promise<{
+  readonly topic: string;
+  readonly partition: number;
+  readonly replicas: readonly number[];
+}> {
+  const topic = topics[draw(topics.length)]!;
+  const { partitions } = await admin.describeTopic(topic);
+  return { topic, ...partitions[draw(partitions.length)]! };
+}
+
+const electLeaders: Fault = {
+  name: 'elect-leaders',
+  promise: 'none',
+  isGentle: true,
+  run: async (context, told) => {
+    const { admin, shortMs } = context;
+    const { topic, partition, replicas } = await somePartition(context);
+    const brokerIds = [...replicas.slice(1), replicas[0]!];
+    await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
+    // It is fine if the replica already leads or is not in sync at the moment.
+    await insist(() => admin.electLeaders('preferred'));
+    told(`${topic}-${partition}: ${replicas.join(',')} -> ${brokerIds.join(',')}`);
+    await pause(shortMs / 2);
+  },
+};
+
+/** Removes a replica, which deletes its data, and adds it again, which copies everything. */
+const reassign: Fault = {
+  name: 'reassign',
+  promise: 'none',
+  run: async (context, told) => {
+    const { admin, cluster, topics } = context;
+    const { topic, partition, replicas } = await somePartition(context);
+    const gone = replicas[context.draw(replicas.length)]!;
+    const fewer = replicas.filter((id) => id !== gone);
+    told(
+      `${topic}-${partition}: ${replicas.join(',')} -> ${fewer.join(',')} -> ${[gone, ...fewer].join(',')}`,
+    );
+    await moved(admin, topic, partition, fewer);
+    await moved(admin, topic, partition, [gone, ...fewer]);
+    await fullIsr(admin, topics, cluster.nodes.length, 60_000);
+  },
+};
+
+async function moved(
+  admin: Admin,
+  topic: string,
+  partition: number,
+  brokerIds: readonly number[],
+): Promise<void> {
+  await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
+  await eventually(`${topic}-${partition} at ${brokerIds.join(',')}`, 60_000, async () => {
+    const { partitions } = await admin.describeTopic(topic);
+    const { replicas, inSyncReplicas } = partitions.find((each) => each.partition === partition)!;
+    return replicas.join() === brokerIds.join() && inSyncReplicas.length === replicas.length
+      ? true
+      : undefined;
+  });
+}
+
+const transferController: Fault = {
+  name: 'transfer-controller',
+  promise: 'none',
+  isGentle: true,
+  run: async ({ admin, shortMs }, told) => {
+    const { leaderId } = await insist(() => admin.describeQuorum());
+    // The answer may be lost with the old leader, so check first whether the leadership has already moved.
+    const next = await insist(async () => {
+      const known = (await admin.describeQuorum()).leaderId;
+      return known === leaderId ? await admin.transferLeadership() : known;
+    });
+    told(`from node ${leaderId} to node ${next}`);
+    await pause(shortMs / 2);
+  },
+};
+
+/** Removes a voter from the quorum, kills and restarts the node, and adds the voter again. */
+const membership: Fault = {
+  name: 'membership',
+  promise: 'progress',
+  run: async (context, told) => {
+    const { admin, cluster, draw } = context;
+    const { voters } = await admin.describeQuorum();
+    const voter = voters[draw(voters.length)]!;
+    const { nodeId, directoryId } = voter;
+    const node = cluster.node(nodeId);
+    const [host, port] = node.peerAddress.split(':');
+    const votes = async (): Promise<boolean> =>
+      (await admin.describeQuorum()).voters.some((each) => each.nodeId === nodeId);
+    // An earlier attempt may have succeeded without an answer.
+    await eventually(`node ${nodeId} no voter`, 60_000, async () => {
+      if (!(await votes())) return true;
+      await admin.removeVoter({ nodeId, directoryId });
+      return undefined;
+    });
+    told(`node ${nodeId} was removed from the quorum and killed`);
+    await killed(context, node, () => pause(context.shortMs));
+    await eventually(`node ${nodeId} a voter`, 60_000, async () => {
+      if (await votes()) return true;
+      await admin.addVoter({ nodeId, directoryId, host: host!, port: Number(port) });
+      return undefined;
+    });
+  },
+};
+
+const diskFull: Fault = {
+  name: 'disk-full',
+  promise: 'none',
+  skipped: ({ disk }) => (typeof disk === 'string' ? disk : undefined),
+  run: async ({ disk, shortMs }, told) => {
+    if (typeof disk === 'string') throw new Error(disk);
+    disk.small.fill();
+    told(`node ${disk.node.id}`);
+    try {
+      await pause(shortMs);
+    } finally {
+      disk.small.free();
+    }
+    if (disk.node.server.isRunning) return;
+    told(`node ${disk.node.id} has stopped and is being restarted`);
+    await disk.node.start();
+  },
+};
+
+/** The default of `disk.hang.timeout.ms`, and time for the other nodes to take over. */
+const MIN_HANG_MS = 10_000;
+
+const hangingDisk: Fault = {
+  name: 'hang-disk',
+  promise: 'progress',
+  skipped: ({ cannotHang }) => cannotHang,
+  run: async (context, told) => {
+    const { draw, longMs } = context;
+    const isController = draw(2) === 0;
+    const node = await (isController ? controller : leaderOfSome)(context);
+    const calls = ([['syncs'], ['writes'], hangingCalls] as const)[draw(3)]!;
+    const release = hangDisk(node.server.directory, calls);
+    told(`${calls.join(', ')} of node ${node.id}${isController ? ', the active controller' : ''}`);
+    try {
+      await pause(Math.max(longMs, MIN_HANG_MS));
+    } finally {
+      release();
+    }
+  },
+};
+
+/** Kills a node and starts it with an empty disk. Ends when it votes and is in sync again, without any command of an operator. */
+const replaceDisk: Fault = {
+  name: 'replace-disk',
+  promise: 'progress',
+  run: async (context, told) => {
+    const { admin, cluster, topics, disk } = context;
+    const inSync = (): Promise<void> => fullIsr(admin, topics, cluster.nodes.length, 60_000);
+    // Otherwise the node could have the only copy of some records.
+    await inSync();
+    const node = await anyNode(context);
+    const votingDirectory = async (): Promise<string | undefined> =>
+      (await admin.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
+    const lost = await insist(votingDirectory);
+    told(`node ${node.id}`);
+    await killed(context, node, async () => {
+      if (typeof disk !== 'string' && disk.node === node) disk.small.empty();
+      else await node.wipe();
+      await pause(context.shortMs);
+    });
+    await eventually(`node ${node.id} a voter with its new disk`, 60_000, async () => {
+      const directoryId = await votingDirectory();
+      return directoryId === lost ? undefined : directoryId;
+    });
+    await inSync();
+  },
+};
+
+export const faults: readonly Fault[] = [
+  kill('kill-leader', leaderOfSome),
+  freeze('pause-long', 'progress', ({ longMs }) => longMs, leaderOfSome),
+  electLeaders,
+  network('isolate', leaderOfSome, (links, id) => links.set(id, 'both', 'stalled')),
+  kill('kill-controller', controller),
+  diskFull,
+  network('one-way-from', anyNode, (links, id) => links.set(id, 'from', 'cut')),
+  network('cannot-receive', leaderOfSome, (links, id) => links.hold(id, 'received')),
+  transferController,
+  rollingRestart,
+  kill('kill-follower', followerOfSome),
+  reassign,
+  network('one-way-to', anyNode, (links, id) => links.set(id, 'to', 'stalled')),
+  network('cannot-send', leaderOfSome, (links, id) => links.hold(id, 'sent')),
+  freeze('pause-short', 'none', () => 3_000, anyNode),
+  membership,
+  network('slow-links', anyNode, (links, id) => links.set(id, 'both', 'open', 150)),
+  kill('kill-random', anyNode),
+  hangingDisk,
+  replaceDisk,
+];

@@ -1,0 +1,286 @@
+// A client's connection to one address: implements the client's transport port over the simulated network, and carries frames to the
+// broker's listener and back. The production codecs serialize requests and responses.
+
+import { status } from '@grpc/grpc-js';
+import type { CallStream, Connection } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import { type CallDefinition, type CallOptions, errorFromStatus } from '@tidemark/grpc';
+import type { NodeSimClock } from '../ports/node-sim-clock.ts';
+import type { SimTime } from '../ports/sim-clock.ts';
+import { bytesOf, type CallStatus, type ServerCall } from './server-call.ts';
+import type { SimListener } from './sim-listener.ts';
+
+const DEFAULT_TIMEOUT_MS = 2_000;
+const RETRY_CUT_MS = 10;
+
+export interface ClientConnectionOptions {
+  readonly client: string;
+  readonly address: string;
+  /** The clock of the client's process. */
+  readonly clock: NodeSimClock;
+  readonly nowMs: () => number;
+  readonly delayMs: () => number;
+  readonly isCut: () => boolean;
+  /** Undefined if nothing listens at the address. */
+  readonly listener: () => SimListener | undefined;
+}
+
+/** One direction of a connection. Messages arrive in order, each in its own event of the receiver's clock. */
+class Pipe {
+  readonly #to: SimTime;
+  readonly #options: ClientConnectionOptions;
+  readonly #waiting: { atMs: number; readonly deliver: () => void }[] = [];
+  #isBusy = false;
+  #isBroken = false;
+
+  constructor(to: SimTime, options: ClientConnectionOptions) {
+    this.#to = to;
+    this.#options = options;
+  }
+
+  send(deliver: () => void): void {
+    if (this.#isBroken) return;
+    const { nowMs, delayMs } = this.#options;
+    const atMs = Math.max(nowMs() + delayMs(), this.#waiting.at(-1)?.atMs ?? 0);
+    this.#waiting.push({ atMs, deliver });
+    if (!this.#isBusy) this.#next();
+  }
+
+  break(): void {
+    this.#isBroken = true;
+    this.#waiting.length = 0;
+  }
+
+  #next(): void {
+    const [first] = this.#waiting;
+    this.#isBusy = first !== undefined;
+    if (first === undefined) return;
+    this.#to.after(Math.max(0, first.atMs - this.#options.nowMs()), () => {
+      if (this.#isBroken) return;
+      if (this.#options.isCut()) {
+        first.atMs = this.#options.nowMs() + RETRY_CUT_MS;
+        this.#next();
+        return;
+      }
+      this.#waiting.shift();
+      this.#next();
+      first.deliver();
+    });
+  }
+}
+
+/** A connection to one broker process. */
+interface Session {
+  readonly listener: SimListener;
+  readonly up: Pipe;
+  readonly down: Pipe;
+  /** Calls that the broker may still be serving. */
+  readonly calls: Set<ClientCall>;
+}
+
+interface Answers {
+  readonly onMessage: (bytes: Buffer) => void;
+  readonly onStatus: (told: CallStatus) => void;
+}
+
+/** The client side of a call. */
+class ClientCall {
+  readonly #session: Session;
+  readonly #answers: Answers;
+  #server: ServerCall | undefined;
+  #isOver = false;
+
+  constructor(session: Session, path: string, peer: string, answers: Answers) {
+    this.#session = session;
+    this.#answers = answers;
+    const { listener, up, down } = session;
+    session.calls.add(this);
+    up.send(() => {
+      this.#server = listener.accept(path, {
+        peer,
+        send: (bytes, taken) => {
+          down.send(() => {
+            if (!this.#isOver) answers.onMessage(bytes);
+            listener.clock.after(0, taken);
+          });
+        },
+        finish: (told) => down.send(() => this.finish(told)),
+      });
+    });
+  }
+
+  write(bytes: Buffer): void {
+    this.#session.up.send(() => this.#server?.receive(bytes));
+  }
+
+  end(): void {
+    this.#session.up.send(() => this.#server?.receiveEnd());
+  }
+
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    // Keep the call until the broker has received the cancellation. If the connection breaks first, the broker must cancel the call then.
+    this.#session.up.send(() => {
+      this.#session.calls.delete(this);
+      this.#server?.cancel();
+    });
+  }
+
+  finish(told: CallStatus): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#session.calls.delete(this);
+    this.#answers.onStatus(told);
+  }
+
+  /** The connection is lost. The broker notices this itself. */
+  lose(): void {
+    const server = this.#server;
+    if (server !== undefined) this.#session.listener.clock.after(0, () => server.cancel());
+  }
+}
+
+export class ClientConnection implements Connection {
+  readonly client: string;
+  readonly address: string;
+  readonly #options: ClientConnectionOptions;
+  #session: Session | undefined;
+  #isClosed = false;
+
+  constructor(options: ClientConnectionOptions) {
+    this.#options = options;
+    this.client = options.client;
+    this.address = options.address;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.#options.clock.isDead;
+  }
+
+  get isPeerDead(): boolean {
+    return this.#session?.listener.clock.isDead === true;
+  }
+
+  unary<Request, Answer>(
+    method: CallDefinition<Request, Answer>,
+    request: Request,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions = {},
+  ): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const aborted = (): Error => (signal?.reason instanceof Error ? signal.reason : new Error('aborted'));
+      if (this.#isClosed || signal?.aborted === true) {
+        reject(this.#isClosed ? this.#closedError() : aborted());
+        return;
+      }
+      let answer: Answer | undefined;
+      const settle = (work: () => void): void => {
+        timer.cancel();
+        signal?.removeEventListener('abort', abort);
+        work();
+      };
+      const call = this.#call(method.path, {
+        onMessage: (bytes) => {
+          answer = method.responseDeserialize(bytes);
+        },
+        onStatus: (told) =>
+          settle(() => {
+            if (told.code === (status.OK as number)) resolve(answer as Answer);
+            else reject(errorFromStatus(told, this.address));
+          }),
+      });
+      const giveUp = (error: () => Error): void => {
+        call.cancel();
+        settle(() => reject(error()));
+      };
+      const abort = (): void => giveUp(aborted);
+      const late = (): Error =>
+        new TidemarkError(
+          'REQUEST_TIMED_OUT',
+          `${this.address}: no response to ${method.path} within ${timeoutMs} ms`,
+        );
+      const timer = this.#options.clock.setTimer(timeoutMs, () => giveUp(late));
+      signal?.addEventListener('abort', abort);
+      call.write(bytesOf(method.requestSerialize(request)));
+      call.end();
+    });
+  }
+
+  stream<Request, Answer>(method: CallDefinition<Request, Answer>): CallStream<Request, Answer> {
+    if (this.#isClosed) throw this.#closedError();
+    type Listeners = { data?: (answer: Answer) => void; error?: (cause: unknown) => void; end?: () => void };
+    const listeners = { data: [], error: [], end: [] } as { [E in keyof Listeners]-?: Listeners[E][] };
+    const call = this.#call(method.path, {
+      onMessage: (bytes) => {
+        const answer = method.responseDeserialize(bytes);
+        for (const each of listeners.data) each?.(answer);
+      },
+      onStatus: (told) => {
+        if (told.code === (status.OK as number)) for (const each of listeners.end) each?.();
+        else for (const each of listeners.error) each?.(errorFromStatus(told, this.address));
+      },
+    });
+    return {
+      on: (event: keyof Listeners, listener: never) => listeners[event].push(listener),
+      write: (request, taken) => {
+        call.write(bytesOf(method.requestSerialize(request)));
+        if (taken !== undefined) queueMicrotask(taken);
+      },
+      end: () => call.end(),
+      cancel: () => call.cancel(),
+    };
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    for (const call of [...(this.#session?.calls ?? [])]) call.cancel();
+    this.#isClosed = true;
+  }
+
+  /** Fails all calls on both ends. The next call opens a new connection. */
+  break(why: string): void {
+    const session = this.#session;
+    if (session === undefined) return;
+    this.#session = undefined;
+    session.up.break();
+    session.down.break();
+    const calls = [...session.calls];
+    for (const call of calls) call.lose();
+    this.#options.clock.after(0, () => {
+      for (const call of calls) call.finish({ code: status.UNAVAILABLE, details: why });
+    });
+  }
+
+  #call(path: string, answers: Answers): ClientCall {
+    const { client, clock } = this.#options;
+    if (this.isPeerDead) this.break('the connection was closed by the broker');
+    const listener = this.#options.listener();
+    if (listener === undefined && this.#session === undefined) return this.#refused(answers);
+    const session = (this.#session ??= {
+      listener: listener!,
+      up: new Pipe(listener!.clock, this.#options),
+      down: new Pipe(clock, this.#options),
+      calls: new Set(),
+    });
+    return new ClientCall(session, path, `${client}:1`, answers);
+  }
+
+  #refused(answers: Answers): ClientCall {
+    const nowhere = new Pipe(this.#options.clock, this.#options);
+    nowhere.break();
+    const session = {
+      listener: undefined as never,
+      up: nowhere,
+      down: nowhere,
+      calls: new Set<ClientCall>(),
+    };
+    const call = new ClientCall(session, '', '', answers);
+    const told = { code: status.UNAVAILABLE, details: 'connection refused' };
+    this.#options.clock.after(this.#options.delayMs(), () => call.finish(told));
+    return call;
+  }
+
+  #closedError(): TidemarkError {
+    return new TidemarkError('NETWORK_EXCEPTION', `the connection to ${this.address} is closed`);
+  }
+}

@@ -1,0 +1,136 @@
+// The public API of a simulated broker: the production request handlers, for calls that arrive over the simulated network. It is created
+// when the first client connects, so that runs without clients are not affected.
+
+import { type handleUnaryCall, type MethodDefinition, status } from '@grpc/grpc-js';
+import {
+  createLogger,
+  RequestMetrics,
+  RequestServer,
+  type ServiceListeners,
+  Tracing,
+} from '@tidemark/broker';
+import { HealthRegistry, type ServiceRegistration } from '@tidemark/grpc';
+import type { ClientServer } from '@tidemark/node';
+import type { ServingBroker } from '../cluster/nodes/simulated-node.ts';
+import type { NodeSimClock } from '../ports/node-sim-clock.ts';
+import { ServerCall, type ServerCallOptions } from './server-call.ts';
+import { StreamedRequests } from './streamed-requests.ts';
+
+/** How long a shutdown waits for pending calls, in milliseconds. */
+const GRACE_MS = 500;
+/** Clients use the address that brokers already register. Another listener would change what every run writes. */
+const LISTENER = { name: 'PEER', kind: 'CLIENT', host: '0.0.0.0', port: 0 } as const;
+const log = createLogger('silent', {});
+
+type Method = MethodDefinition<unknown, unknown>;
+type Handler = (call: ServerCall, answered?: Parameters<handleUnaryCall<unknown, unknown>>[1]) => void;
+
+/** Sees the requests that reach brokers, and their responses when they are sent. */
+export interface RequestObserver {
+  /** Returns a function for the response, or undefined if it is not needed. Not called for the messages of most streams. */
+  arrived(broker: ServingBroker, path: string, request: unknown): ((answer: unknown) => void) | undefined;
+}
+
+/** Where to send the frames of a call. */
+export type AcceptedCall = Omit<ServerCallOptions, 'decode' | 'encode'>;
+
+export class SimListener implements ClientServer {
+  readonly clock: NodeSimClock;
+  readonly #methods = new Map<string, { readonly method: Method; readonly handler: Handler }>();
+  readonly #server: RequestServer;
+  readonly #calls = new Set<ServerCall>();
+  readonly #broker: ServingBroker;
+  readonly #observers: readonly RequestObserver[];
+  #onIdle: () => void = () => undefined;
+
+  constructor(broker: ServingBroker, observers: readonly RequestObserver[]) {
+    const { node, config, env } = broker;
+    this.#broker = broker;
+    this.#observers = observers;
+    const { clock, onFatal } = env;
+    this.clock = clock;
+    const tracing = new Tracing(() => undefined, clock);
+    const metrics = new RequestMetrics();
+    this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal });
+    const listeners: ServiceListeners = {
+      serve: (_kind, servicesOf) => {
+        this.#register(
+          servicesOf(LISTENER, (peer) => ({ remoteAddress: peer.split(':')[0]!, certificate: undefined })),
+        );
+      },
+    };
+    this.#server.serve(listeners, new HealthRegistry());
+    broker.clients = this;
+  }
+
+  stop(): void {
+    this.#server.close();
+  }
+
+  drained(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.clock.setTimer(GRACE_MS, resolve);
+      this.#onIdle = () => {
+        if (this.#calls.size > 0) return;
+        timer.cancel();
+        resolve();
+      };
+      this.#onIdle();
+    });
+  }
+
+  #register(services: readonly ServiceRegistration[]): void {
+    for (const [definition, implementation] of services) {
+      for (const [name, method] of Object.entries(definition)) {
+        this.#methods.set(method.path, { method, handler: implementation[name] as unknown as Handler });
+      }
+    }
+  }
+
+  /** Starts a call. Its handler runs when the first request arrives, or immediately if it reads a stream of requests. */
+  accept(path: string, accepted: AcceptedCall): ServerCall {
+    const found = this.#methods.get(path);
+    if (found === undefined) throw new RangeError(`no broker serves ${path}`);
+    const { method, handler } = found;
+    let onAnswer: readonly ((answer: unknown) => void)[] = [];
+    const arrived = (at: string, request: unknown): readonly ((answer: unknown) => void)[] =>
+      this.#observers.flatMap((each) => each.arrived(this.#broker, at, request) ?? []);
+    const streamed = StreamedRequests.of(path, arrived);
+    if (streamed !== undefined) onAnswer = [(answer) => streamed.sent(answer)];
+    const call = new ServerCall({
+      ...accepted,
+      send: (bytes, taken) => {
+        for (const observe of onAnswer) observe(method.responseDeserialize(bytes));
+        accepted.send(bytes, taken);
+      },
+      decode: (bytes) => method.requestDeserialize(bytes),
+      encode: (answer) => method.responseSerialize(answer),
+    });
+    this.#calls.add(call);
+    call.once('close', () => {
+      this.#calls.delete(call);
+      this.#onIdle();
+    });
+    if (method.requestStream) {
+      if (streamed !== undefined) call.on('data', (message: unknown) => streamed.received(message));
+      handler(call);
+      return call;
+    }
+    call.once('data', (request: unknown) => {
+      call.request = request;
+      if (!method.responseStream) {
+        onAnswer = arrived(path, request);
+      }
+      if (method.responseStream) handler(call);
+      else {
+        handler(call, (error, answer) => {
+          if (error === null) {
+            call.write(answer);
+            call.end();
+          } else call.emit('error', { code: error.code ?? status.UNKNOWN, details: error.details ?? '' });
+        });
+      }
+    });
+    return call;
+  }
+}

@@ -1,0 +1,34 @@
+// Shows the requests of a `ShareStream` to the observers, as if each was a call of its own.
+
+import type { ShareStreamRequestOutput, ShareStreamResponseOutput } from '@tidemark/messages';
+
+/** See `RequestObserver`. */
+type Arrived = (path: string, request: unknown) => readonly ((answer: unknown) => void)[];
+
+export class StreamedRequests {
+  readonly #path: string;
+  readonly #arrived: Arrived;
+  readonly #onAnswer = new Map<number, readonly ((answer: unknown) => void)[]>();
+
+  /** `path` is that of the stream. Undefined if its messages are no requests. */
+  static of(path: string, arrived: Arrived): StreamedRequests | undefined {
+    return path.endsWith('/ShareStream') ? new StreamedRequests(path, arrived) : undefined;
+  }
+
+  private constructor(path: string, arrived: Arrived) {
+    this.#path = path;
+    this.#arrived = arrived;
+  }
+
+  received(message: unknown): void {
+    const { correlationId, fetch, acknowledge } = message as ShareStreamRequestOutput;
+    const path = this.#path.replace(/ShareStream$/, fetch === null ? 'ShareAcknowledge' : 'ShareFetch');
+    this.#onAnswer.set(correlationId, this.#arrived(path, fetch ?? acknowledge));
+  }
+
+  sent(message: unknown): void {
+    const { correlationId, fetch, acknowledge } = message as ShareStreamResponseOutput;
+    for (const observe of this.#onAnswer.get(correlationId) ?? []) observe(fetch ?? acknowledge);
+    this.#onAnswer.delete(correlationId);
+  }
+}

@@ -1,0 +1,162 @@
+// Group requests that call the coordinator directly. Single requests and responses are delayed and lost.
+
+import type { GroupCoordinator } from '@tidemark/coordinators';
+import { OFFSETS_TOPIC, partitionFor, type PartitionIndex } from '@tidemark/core';
+import type { Generation, GroupId, InstanceId, MemberId } from '@tidemark/group';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { SimWorld } from '../nodes/sim-world.ts';
+import type { GroupClientOptions } from './group-client.ts';
+import {
+  type GroupRequests,
+  type GroupResponse,
+  type Joined,
+  type Member,
+  PROTOCOL,
+  PROTOCOL_TYPE,
+  REBALANCE_MS,
+  SESSION_MS,
+} from './group-requests.ts';
+import { leaderOf } from './record-client.ts';
+
+const MAX_DELAY_MS = 3;
+
+export class DirectGroupRequests implements GroupRequests {
+  readonly #world: SimWorld;
+  readonly #options: GroupClientOptions;
+  readonly #prng: SimPrng;
+  /** The coordinator's leader epoch. The client does not return to an older coordinator. */
+  #leaderEpoch = -1;
+  #isCalm = false;
+
+  constructor(world: SimWorld, options: GroupClientOptions, prng: SimPrng) {
+    this.#world = world;
+    this.#options = options;
+    this.#prng = prng;
+  }
+
+  restart(): void {
+    this.#leaderEpoch = -1;
+  }
+
+  calm(): void {
+    this.#isCalm = true;
+  }
+
+  async join(memberId: string): Promise<GroupResponse<Joined>> {
+    const { group, instance } = this.#options;
+    const joined = await this.#call(2 * REBALANCE_MS, (groups) =>
+      groups.ask<'join'>({
+        type: 'join',
+        groupId: group as GroupId,
+        memberId: memberId as MemberId,
+        newMemberId: groups.newMemberId(instance ?? group),
+        instanceId: instance as InstanceId | undefined,
+        clientId: 'simulated',
+        clientHost: '',
+        sessionTimeoutMs: SESSION_MS,
+        rebalanceTimeoutMs: REBALANCE_MS,
+        protocolType: PROTOCOL_TYPE,
+        protocols: [PROTOCOL],
+        reason: undefined,
+      }),
+    );
+    if (joined?.ok !== true) return joined;
+    const assigns = joined.leader === joined.memberId && !joined.skipAssignment;
+    const toAssign = assigns ? joined.members.map((each) => each.memberId) : undefined;
+    return { memberId: joined.memberId, generation: joined.generation, toAssign };
+  }
+
+  sync(
+    member: Member,
+    assignments: ReadonlyMap<string, Uint8Array>,
+  ): Promise<GroupResponse<{ readonly assignment: Uint8Array }>> {
+    return this.#call(2 * REBALANCE_MS, (groups) =>
+      groups.ask<'sync'>({
+        type: 'sync',
+        ...this.#identity(member),
+        protocolType: undefined,
+        protocol: undefined,
+        assignments: assignments as ReadonlyMap<MemberId, Uint8Array>,
+      }),
+    );
+  }
+
+  heartbeat(member: Member): Promise<GroupResponse> {
+    return this.#call(this.#options.link.timeoutMs, (groups) =>
+      groups.ask<'heartbeat'>({ type: 'heartbeat', ...this.#identity(member) }),
+    );
+  }
+
+  async fetchOffset(partition: number): Promise<GroupResponse<{ readonly offset: number }>> {
+    const { group, topic, link } = this.#options;
+    const partitions = [{ topic, partition: partition as PartitionIndex }];
+    const response = await this.#call(link.timeoutMs, (groups) => ({
+      answer: Promise.resolve(groups.fetchOffsets(group as GroupId, partitions)),
+      cancel: () => undefined,
+    }));
+    return response?.ok === true ? { offset: response.offsets[0]!.committed?.offset ?? -1 } : response;
+  }
+
+  async commitOffset(member: Member, partition: number, offset: number): Promise<GroupResponse> {
+    const { topic, link } = this.#options;
+    const response = await this.#call(link.timeoutMs, (groups) =>
+      groups.ask<'commitOffsets'>({
+        type: 'commitOffsets',
+        ...this.#identity(member),
+        offsets: [{ topic, partition: partition as PartitionIndex, offset, leaderEpoch: -1, metadata: '' }],
+      }),
+    );
+    return response?.ok === true ? response.partitions[0]!.outcome : response;
+  }
+
+  #identity({ memberId, generation }: Member) {
+    const { group, instance } = this.#options;
+    return {
+      groupId: group as GroupId,
+      memberId: memberId as MemberId,
+      instanceId: instance as InstanceId | undefined,
+      generation: generation as Generation,
+    };
+  }
+
+  /** Returns undefined if no answer arrives in time or no coordinator is known. Later answers are discarded. */
+  #call<R>(
+    timeoutMs: number,
+    ask: (groups: GroupCoordinator) => { readonly answer: Promise<R>; cancel(): void },
+  ): Promise<R | undefined> {
+    const { clock } = this.#world;
+    const { group, coordinators, link } = this.#options;
+    const trouble = this.#isCalm ? 0 : link.trouble;
+    const found = leaderOf(this.#world, OFFSETS_TOPIC, partitionFor(group, coordinators), this.#prng);
+    if (found === undefined || found.place.leaderEpoch < this.#leaderEpoch) return Promise.resolve(undefined);
+    this.#leaderEpoch = found.place.leaderEpoch;
+    const { host } = found;
+    return new Promise((resolve) => {
+      let cancel = (): void => undefined;
+      const giveUp = clock.after(timeoutMs, () => {
+        cancel();
+        resolve(undefined);
+      });
+      if (this.#prng.chance(trouble)) return;
+      clock.after(this.#delay(), () => {
+        const { node, isPaused } = host;
+        const groups = node?.groups;
+        if (groups === undefined || isPaused) return;
+        const asking = ask(groups);
+        cancel = () => asking.cancel();
+        void asking.answer.then((answer) => {
+          // Answers of a node that has ended are lost.
+          if (host.node !== node || this.#prng.chance(trouble)) return;
+          clock.after(this.#delay(), () => {
+            giveUp.cancel();
+            resolve(answer);
+          });
+        });
+      });
+    });
+  }
+
+  #delay(): number {
+    return (this.#prng.below(1_000) * MAX_DELAY_MS) / 1_000;
+  }
+}

@@ -1,0 +1,299 @@
+// A complete production node in the simulated world: `openNode`, which the server process also uses, with simulated ports.
+
+import type { Listener } from '@tidemark/config';
+import type { ImageDigester, TopicImage } from '@tidemark/controller';
+import type { GroupCoordinator } from '@tidemark/coordinators';
+import {
+  type Clock,
+  DiskError,
+  failure,
+  type Failure,
+  invariant,
+  isFailure,
+  METADATA_VERSION_LEVEL,
+  TidemarkError,
+} from '@tidemark/core';
+import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
+import { type NodeFailure, type NodeLog, openNode, StartupError } from '@tidemark/node';
+import { type MetadataNode, upgradeMetadata } from '@tidemark/quorum';
+import type { ReplicaManager } from '@tidemark/replica';
+import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
+import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
+import type { Loads } from '../loads/loads.ts';
+import { drawnBy } from '../run-seed.ts';
+import { ImageOf, VALUE_CONFIG } from './production-image.ts';
+import { variantOf, type Variant } from './production-variant.ts';
+import { pooledNetwork } from './sim-buffers.ts';
+import {
+  type ImageView,
+  kafkaListenerAt,
+  type NodeEnv,
+  type NodeFactory,
+  type PartitionPlace,
+  type ServingBroker,
+  type SimulatedNode,
+} from './simulated-node.ts';
+import { simulatedSettings } from './simulated-settings.ts';
+
+/** The node factory for the simulated cluster of `seed` with its workloads. */
+export function productionNodes(seed: number, loads: Loads = drawnBy(seed).loads): NodeFactory {
+  return nodesOf(variantOf(seed, loads));
+}
+
+export function nodesOf(variant: Variant): NodeFactory {
+  return (env) => open(env, variant);
+}
+
+/** Resolves when the node has joined the quorum. Its broker starts in the background, as in a server process. */
+function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
+  const { clock, prng, disk, store, network, self, endpoint } = env;
+  const settings = simulatedSettings(env, variant);
+  const advertised: Listener = { name: 'PEER', kind: 'PEER', ...endpoint };
+  const failure = failureOf(env);
+  let node: ProductionNode | undefined;
+  let join: (node: ProductionNode) => void;
+  const joined = new Promise<ProductionNode>((resolve) => (join = resolve));
+  const opening = openNode(
+    {
+      ...{ clock, prng, disk, codecs, failure },
+      // Simulated batches are small. On every second node, many of them count as large.
+      batchWorker: new SimBatchWorker(clock, self.nodeId % 2 === 0 ? 256 : DEFAULT_INLINE_BYTES),
+      directory: `node-${self.nodeId}`,
+      buffers: env.buffers,
+      maxOpenFiles: variant.maxOpenFiles,
+      openStore: () => Promise.resolve(store),
+      openNetwork: () => pooledNetwork(network, env.buffers),
+      advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],
+      newDirectoryId: () => self.directoryId,
+      log: logOf(env),
+      observer: {
+        raft: env.observer,
+        onDisk: ({ isWithdrawn }) => {
+          if (isWithdrawn) node?.serving?.disconnect?.();
+        },
+        onMetadata: (metadata) => {
+          metadata.onImage((image) => env.onImage(new ImageOf(image, variant.digester)));
+          node = new ProductionNode(metadata, clock, variant.digester);
+          join(node);
+        },
+        onBroker: (replicas, groups) => {
+          node!.replicas = replicas;
+          node!.groups = groups;
+          tellCommitted(env, replicas);
+        },
+      },
+    },
+    settings,
+  );
+  opening.then(
+    (opened) => {
+      node!.serving = { env, config: settings.config, node: opened, clients: undefined };
+    },
+    (cause: unknown) => {
+      if (node !== undefined) failure.raise(cause);
+    },
+  );
+  return Promise.race([joined, opening.then(() => joined)]);
+}
+
+const fencedErrors: ReadonlySet<string> = new Set(['STALE_BROKER_EPOCH', 'BROKER_ID_NOT_REGISTERED']);
+
+/** The error with which the cluster rejected, replaced or removed the broker. A supervisor then restarts the process. */
+function rejectionIn(cause: unknown): TidemarkError | undefined {
+  if (cause instanceof StartupError && cause.cause instanceof TidemarkError) return cause.cause;
+  return cause instanceof TidemarkError && fencedErrors.has(cause.error) ? cause : undefined;
+}
+
+function failureOf({ onFenced, onFatal }: NodeEnv): NodeFailure & { raise(cause: unknown): void } {
+  let isRaised = false;
+  return {
+    get isRaised() {
+      return isRaised;
+    },
+    raise: (cause: unknown) => {
+      isRaised = true;
+      const rejection = rejectionIn(cause);
+      if (rejection === undefined) onFatal(cause);
+      else onFenced(rejection);
+    },
+  };
+}
+
+/** Adds the process log to the trace. An error that does not come from the disk or the error table is a bug. */
+function logOf({ clock, self, onFatal }: NodeEnv): NodeLog {
+  const note = (fields: object, message: string): void => {
+    const { err } = fields as { readonly err?: unknown };
+    clock.trace.note(
+      'log',
+      self.nodeId,
+      message,
+      err === undefined ? JSON.stringify(fields) : messageOf(err),
+    );
+  };
+  return {
+    info: note,
+    warn: note,
+    error: (fields, message) => {
+      note(fields, message);
+      const { err } = fields as { readonly err?: unknown };
+      const isExpected = err instanceof TidemarkError || err instanceof DiskError || isFailure(err);
+      if (err !== undefined && !isExpected) onFatal(err);
+    },
+  };
+}
+
+const messageOf = (cause: unknown): string =>
+  (cause as { readonly message?: string }).message ?? String(cause);
+
+/** Observes each partition from the first time that this node leads it. */
+function tellCommitted({ onCommitted }: NodeEnv, replicas: ReplicaManager): void {
+  const watched = new WeakSet<object>();
+  replicas.followLeaderships({
+    began: (partition) => {
+      const tell = (): void => {
+        if (partition.isLeader) onCommitted(partition.topic, partition.index);
+      };
+      if (!watched.has(partition)) partition.watch({ progressed: tell, disturbed: tell });
+      watched.add(partition);
+      tell();
+    },
+    ended: () => undefined,
+  });
+}
+
+/** Cache by topic image: this is needed after every change of a high watermark, and stays the same until the topic changes. */
+const placesOfTopic = new WeakMap<TopicImage, readonly PartitionPlace[]>();
+
+class ProductionNode implements SimulatedNode {
+  readonly holdsRecords = true;
+  readonly #node: MetadataNode;
+  readonly #clock: Clock;
+  readonly #digester: ImageDigester;
+  replicas: ReplicaManager | undefined;
+  groups: GroupCoordinator | undefined;
+  serving: ServingBroker | undefined;
+
+  constructor(node: MetadataNode, clock: Clock, digester: ImageDigester) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#digester = digester;
+  }
+
+  get image(): ImageView {
+    return new ImageOf(this.#node.image, this.#digester);
+  }
+
+  get metadataVersion(): number {
+    return this.#node.image.metadataVersion;
+  }
+
+  partitionsOf(name: string): readonly PartitionPlace[] {
+    const topic = this.#node.image.topicByName(name);
+    if (topic === undefined) return [];
+    let places = placesOfTopic.get(topic);
+    if (places === undefined) {
+      places = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, elr }) => {
+        return { topic: name, topicId: topic.id, partition, leader, leaderEpoch, replicas, isr, elr };
+      });
+      placesOfTopic.set(topic, places);
+    }
+    return places;
+  }
+
+  registeredDirectory(broker: number): string | undefined {
+    return this.#node.image.broker(broker)?.directoryId;
+  }
+
+  isFenced(broker: number): boolean | undefined {
+    return this.#node.image.broker(broker)?.fenced;
+  }
+
+  async electPreferred(timeoutMs: number): Promise<{ ok: true } | Failure> {
+    const answer = await this.#node.submit({ type: 'electLeaders', election: 'preferred' }, timeoutMs);
+    return isFailure(answer) ? answer : { ok: true };
+  }
+
+  async reassign(
+    topic: string,
+    partition: number,
+    replicas: readonly number[],
+    timeoutMs: number,
+  ): Promise<{ ok: true } | Failure> {
+    const partitions = [{ topic, partition, replicas }];
+    const answer = await this.#node.submit(
+      { type: 'reassignPartitions', partitions, allowReplicationFactorChange: false },
+      timeoutMs,
+    );
+    return isFailure(answer) ? answer : firstOf(answer.partitions);
+  }
+
+  get status() {
+    return this.#node.quorum;
+  }
+
+  async createTopic(
+    name: string,
+    partitionCount: number,
+    replicationFactor: number,
+    timeoutMs: number,
+  ): Promise<{ ok: true; id: string } | Failure> {
+    const topic = { name, partitionCount, replicationFactor, assignments: [], configs: new Map() };
+    const answer = await this.#node.submit(
+      { type: 'createTopics', topics: [topic], validateOnly: false },
+      timeoutMs,
+    );
+    if (isFailure(answer)) return answer;
+    const created = answer.topics[0];
+    invariant(created !== undefined, 'each topic gets an answer');
+    if (!created.ok) return created;
+    return { ok: true, id: created.topicId ?? '' };
+  }
+
+  async setValue(name: string, value: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
+    const resource = { type: 'topic', name } as const;
+    const changes = [{ name: VALUE_CONFIG, value }];
+    const answer = await this.#node.submit(
+      { type: 'alterConfigs', resources: [{ resource, changes }], validateOnly: false },
+      timeoutMs,
+    );
+    return isFailure(answer) ? answer : firstOf(answer.resources);
+  }
+
+  async deleteTopic(name: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
+    const answer = await this.#node.submit({ type: 'deleteTopics', topics: [{ name }] }, timeoutMs);
+    return isFailure(answer) ? answer : firstOf(answer.topics);
+  }
+
+  readonly readBarrier: SimulatedNode['readBarrier'] = (timeoutMs) => this.#node.readBarrier(timeoutMs);
+
+  readonly changeVoters: SimulatedNode['changeVoters'] = (change, timeoutMs) =>
+    this.#node.changeVoters(change, timeoutMs);
+
+  readonly transferLeadership: SimulatedNode['transferLeadership'] = (to, timeoutMs) =>
+    this.#node.transferLeadership(to, timeoutMs);
+
+  async upgrade(timeoutMs: number): Promise<{ ok: true } | Failure> {
+    const request = { level: METADATA_VERSION_LEVEL, validateOnly: false, timeoutMs };
+    const response = await upgradeMetadata(this.#node, this.#clock, request);
+    return isFailure(response) ? response : { ok: true };
+  }
+
+  async close(onStopping: () => void): Promise<void> {
+    // A server process that is still starting exits without closing anything.
+    if (this.serving === undefined) return;
+    const { node, clients } = this.serving;
+    await node.close({
+      stop: () => {
+        onStopping();
+        clients?.stop();
+      },
+      drained: () => clients?.drained() ?? Promise.resolve(),
+    });
+  }
+}
+
+function firstOf(answers: readonly ({ readonly ok: true } | Failure)[]): { readonly ok: true } | Failure {
+  const first = answers[0];
+  if (first === undefined) return failure('UNKNOWN_SERVER_ERROR', 'no answer');
+  return first.ok ? { ok: true } : first;
+}

@@ -1,0 +1,131 @@
+// Settings that vary between simulated clusters, depending on the seed. They are smaller and shorter than those of a server, so that a few
+// seconds include segment rolls, log deletion, and snapshots in one or more pieces.
+
+import { type BrokerConfig, NO_LIMIT } from '@tidemark/config';
+import { ImageDigester } from '@tidemark/controller';
+import { METADATA_VERSION_LEVEL, type NodeId } from '@tidemark/core';
+import type { LogConfig } from '@tidemark/log';
+import { metadataLogConfig } from '@tidemark/quorum';
+import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
+import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
+import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
+import { SimPrng } from '../../ports/sim-prng.ts';
+import type { Loads } from '../loads/loads.ts';
+
+const simulatedLimits: RaftLimits = {
+  ...defaultRaftLimits,
+  maxInFlightBytes: 16 * 1024,
+  maxInFlightMessages: 8,
+  maxUncommittedBytes: 64 * 1024,
+};
+
+/** The varying settings of a cluster. */
+export interface Variant {
+  /** `broker.unreachable.timeout.ms` */
+  readonly unreachableMs: number;
+  /** `broker.session.timeout.ms` */
+  readonly sessionTimeoutMs: number;
+  readonly limits: RaftLimits;
+  readonly log: LogConfig;
+  readonly snapshotEveryBytes: number;
+  readonly saveAfterMs: number;
+  readonly digester: ImageDigester;
+  readonly replication: Omit<ReplicationSettings, 'requestTimeoutMs'>;
+  /** Segment size for partition logs. */
+  readonly recordSegmentBytes: number;
+  readonly highWatermarkMs: number;
+  /** File descriptors for the log directory. Undefined: enough for all files. */
+  readonly maxOpenFiles: number | undefined;
+  /** Whether brokers run compaction and retention, at intervals suitable for a short run. */
+  readonly hasUpkeep: boolean;
+  /** Whether retention removes the jobs of `QueueLoad` as soon as they are finished. */
+  readonly hasJobRetention: boolean;
+  /** Whether brokers advertise a Kafka listener. */
+  readonly hasKafkaListener: boolean;
+  /** Whether everything expires as quickly as `OutageLoad` needs it. */
+  readonly hasOutages: boolean;
+  /** The workload of scheduled records, which needs some settings. */
+  readonly later: ScheduleLoadOptions | undefined;
+  /** `metadata.version.initial` */
+  readonly initialLevel: number;
+  /** Topic settings by their overrides as JSON. */
+  readonly settings: Map<string, TopicSettings>;
+  /** The configuration of each node. */
+  readonly configs: Map<NodeId, BrokerConfig>;
+}
+
+/** The variant of the simulated cluster of `seed`. */
+export function variantOf(seed: number, loads: Loads): Variant {
+  // Use a separate random stream, so that the other settings of existing seeds do not change.
+  const unreachableMs = [0, 400, 400][new SimPrng(seed).fork('unreachable').below(3)]!;
+  const prng = new SimPrng(seed).fork('variant');
+  const anyOf = (...values: readonly number[]): number => values[prng.below(values.length)]!;
+  // Small, so that a short run includes segment rolls, log deletion, and snapshots in one or more pieces.
+  const segmentBytes = anyOf(1024, 2 * 1024, 16 * 1024);
+  const log: LogConfig = {
+    ...metadataLogConfig,
+    segmentBytes,
+    retentionBytes: segmentBytes,
+    fileDeleteDelayMs: 500,
+  };
+  const variant: Variant = {
+    unreachableMs,
+    sessionTimeoutMs: 1_000,
+    log,
+    limits: {
+      ...simulatedLimits,
+      maxCachedBytes: anyOf(1024, 8 * 1024),
+      maxMessageBytes: anyOf(512, 4 * 1024, 1024 * 1024),
+      maxSnapshotPieceBytes: anyOf(1024, 4 * 1024, 1024 * 1024),
+    },
+    snapshotEveryBytes: anyOf(1024, 2 * 1024, 16 * 1024),
+    saveAfterMs: anyOf(10, 100, 1_000),
+    replication: {
+      // Either shorter or longer than a session. It is longer by default, so that a leader remembers a follower's position for longer than
+      // the controller keeps the broker's session.
+      lagTimeMaxMs: anyOf(800, 2_500),
+      fetchMaxBytes: anyOf(200, 1024, 64 * 1024),
+      responseMaxBytes: anyOf(400, 4 * 1024, 256 * 1024),
+      windowBytes: anyOf(300, 2 * 1024, 256 * 1024),
+      keepAliveMs: anyOf(50, 150),
+      backoffMs: anyOf(30, 200),
+      // In two of three runs, a long outage also outlasts the time for which the cleaners wait.
+      purgeWaitMs: [0, 300, NO_LIMIT][new SimPrng(seed).fork('purge wait').below(3)]!,
+    },
+    recordSegmentBytes: anyOf(1024, 4 * 1024, 1024 * 1024),
+    highWatermarkMs: anyOf(50, 500),
+    // Shared by all nodes, which makes comparisons cheaper.
+    digester: new ImageDigester(),
+    maxOpenFiles: new SimPrng(seed).fork('descriptors').below(4) === 0 ? 8 : undefined,
+    hasUpkeep:
+      loads.upkeep !== undefined ||
+      loads.outages !== undefined ||
+      loads.clients?.later?.hasRetention === true ||
+      loads.clients?.queue?.hasRetention === true,
+    hasJobRetention: loads.clients?.queue?.hasRetention === true,
+    later: loads.clients?.later,
+    hasOutages: loads.outages !== undefined,
+    hasKafkaListener: loads.kafka !== undefined,
+    initialLevel: loads.upgradeAtMs === undefined ? METADATA_VERSION_LEVEL : 1,
+    settings: new Map(),
+    configs: new Map(),
+  };
+  return loads.isLean === true ? leanVariant(variant) : variant;
+}
+
+/**
+ * Nodes probe each other once per second, and roll the metadata log and save snapshots less often. Sessions are shorter, so that a restarted
+ * broker returns sooner, and the next fault finds a working cluster.
+ */
+function leanVariant(variant: Variant): Variant {
+  const { log, replication } = variant;
+  return {
+    ...variant,
+    unreachableMs: 6_000,
+    sessionTimeoutMs: 400,
+    log: { ...log, segmentBytes: 4 * log.segmentBytes, retentionBytes: 4 * log.segmentBytes },
+    snapshotEveryBytes: 4 * variant.snapshotEveryBytes,
+    replication: { ...replication, lagTimeMaxMs: 0.4 * replication.lagTimeMaxMs, keepAliveMs: 100 },
+    highWatermarkMs: 4 * variant.highWatermarkMs,
+  };
+}

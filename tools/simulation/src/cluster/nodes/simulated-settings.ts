@@ -1,0 +1,200 @@
+// The settings of a simulated node: those of a server, but with shorter times and smaller sizes than the configuration allows.
+
+import {
+  type BrokerConfig,
+  brokerConfigs,
+  type ConfigOverrides,
+  describeProblems,
+  NO_LIMIT,
+  resolveConfig,
+  topicConfigOf,
+} from '@tidemark/config';
+import { isInternalTopic } from '@tidemark/core';
+import type { LogConfig } from '@tidemark/log';
+import { nodeSettings, type NodeSettings } from '@tidemark/node';
+import { topicSettings, type TopicSettings } from '@tidemark/replica';
+import { JOB_TOPIC_PREFIX, LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
+import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
+import type { Variant } from './production-variant.ts';
+import type { NodeEnv } from './simulated-node.ts';
+
+export const DISK_HANG_TIMEOUT_MS = 800;
+const REQUEST_TIMEOUT_MS = 500;
+const RETRY_BACKOFF_MS = 30;
+const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
+
+export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
+export const JOB_GROUP = 'workers';
+export const STUCK_JOB_GROUP = 'stuck-job';
+/** Small enough for the few jobs of a run. */
+export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 700 } as const;
+
+export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
+  const usual = nodeSettings(configOf(env, variant));
+  const expiry = variant.hasOutages ? outageExpiry : undefined;
+  return {
+    ...usual,
+    // With a small cache, batches are evicted while they are in use, and readers get pooled buffers from the disk.
+    folder: {
+      ...usual.folder,
+      tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
+    },
+    metadataLog: variant.log,
+    metadata: {
+      ...usual.metadata,
+      timing: env.timing,
+      limits: variant.limits,
+      sessionTimeoutMs: variant.sessionTimeoutMs,
+      retryBackoffMs: RETRY_BACKOFF_MS,
+      saveAfterMs: variant.saveAfterMs,
+      snapshotEveryBytes: variant.snapshotEveryBytes,
+      snapshotEveryMs: 0,
+    },
+    lifecycle: {
+      heartbeatIntervalMs: 0.3 * variant.sessionTimeoutMs,
+      sessionTimeoutMs: variant.sessionTimeoutMs,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      retryBackoffMs: RETRY_BACKOFF_MS,
+    },
+    replicas: {
+      replication: { ...variant.replication, requestTimeoutMs: REQUEST_TIMEOUT_MS },
+      limits: {
+        maxRequestBytes: 1024 * 1024,
+        maxResponseBytes: 1024 * 1024,
+        maxFetchBytes: 256 * 1024,
+        maxInflatedBatchBytes: 64 * 1024,
+        maxBatchesPerPartition: 100,
+        maxWaitingFetches: 1_000,
+        maxQueuedForMemory: 1_000,
+        maxPartitionsPerStream: 100,
+      },
+      intervals: {
+        ...(variant.hasUpkeep ? upkeepIntervals : { retentionMs: 60_000, cleanMs: NO_LIMIT }),
+        checkpointMs: 700,
+        highWatermarkMs: variant.highWatermarkMs,
+      },
+      settings: (image, topic) => topicSettingsOf(variant, usual.config, topic, image.topicConfigs(topic)),
+      throttle: () => ({ leaderBytesPerSecond: Infinity, followerBytesPerSecond: Infinity }),
+    },
+    groups: {
+      settings: {
+        ...usual.groups.settings,
+        minSessionTimeoutMs: 1,
+        // As short as those of the clients with the classic protocol.
+        consumer: { ...usual.groups.settings.consumer, sessionTimeoutMs: 2_000, heartbeatIntervalMs: 300 },
+        share: { ...usual.groups.settings.share, sessionTimeoutMs: 2_000, heartbeatIntervalMs: 300 },
+        initialRebalanceDelayMs: 30,
+        commitTimeoutMs: 400,
+        newMemberJoinTimeoutMs: 2_000,
+        offsetsRetentionMs: expiry?.afterMs ?? usual.groups.settings.offsetsRetentionMs,
+      },
+      limits: { ...usual.groups.limits, loadChunkBytes: 512, retryMs: 50 },
+      retentionCheckMs: expiry?.checkMs ?? 60_000,
+    },
+    transactions: {
+      ...usual.transactions,
+      settings: {
+        ...usual.transactions.settings,
+        expirationMs: expiry?.afterMs ?? usual.transactions.settings.expirationMs,
+      },
+      expirationCheckMs: expiry?.checkMs ?? usual.transactions.expirationCheckMs,
+    },
+    shares: {
+      ...usual.shares,
+      limits: { ...usual.shares.limits, loadChunkBytes: 512, retryMs: 50 },
+      commitTimeout: { ...usual.shares.commitTimeout, ms: 400 },
+      // Shorter than a lock, so that no delivery is confirmed after its lock has expired.
+      writeTimeoutMs: 500,
+      // So that the few records of a run need pages.
+      pageBatches: 4,
+      settings: (image, groupId) => {
+        const settings = usual.shares.settings(image, groupId);
+        return groupId === STUCK_JOB_GROUP ? { ...settings, ...STUCK_JOB_LIMITS } : settings;
+      },
+    },
+    schedules: {
+      settings: { ...usual.schedules.settings, maxDeliveryRecords: 5 },
+      limits: { ...usual.schedules.limits, loadChunkBytes: 512, retryMs: 50 },
+      commitTimeout: { ...usual.schedules.commitTimeout, ms: 400 },
+    },
+    diskHangTimeoutMs: DISK_HANG_TIMEOUT_MS,
+    controlledShutdownMs: 1_000,
+  };
+}
+
+/** Enforces ACLs. Resources without ACLs are open to everyone. */
+function configOf(
+  { self, initialVoters }: NodeEnv,
+  { unreachableMs, initialLevel, configs, later }: Variant,
+): BrokerConfig {
+  let config = configs.get(self.nodeId);
+  if (config !== undefined) return config;
+  const voters = initialVoters.map(({ nodeId, endpoint }) => `${nodeId}@${endpoint.host}:${endpoint.port}`);
+  const file = [
+    `node.id=${self.nodeId}`,
+    'cluster.id=simulated',
+    `controller.quorum.voters=${voters.join(',')}`,
+    `broker.unreachable.timeout.ms=${unreachableMs}`,
+    `metadata.version.initial=${initialLevel}`,
+    'authorizer.class.name=StandardAuthorizer',
+    'allow.everyone.if.no.acl.found=true',
+    'offsets.topic.num.partitions=2',
+    'transaction.state.log.num.partitions=2',
+    'share.coordinator.state.topic.num.partitions=2',
+    'schedules.topic.num.partitions=2',
+    ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
+  ].join('\n');
+  const resolved = resolveConfig(brokerConfigs, { file });
+  if (!resolved.ok) throw new RangeError(describeProblems(resolved.problems));
+  ({ config } = resolved);
+  configs.set(self.nodeId, config);
+  return config;
+}
+
+/** The state of a group is one batch, which must fit into a segment. */
+const MIN_COORDINATOR_SEGMENT_BYTES = 8 * 1024;
+
+/**
+ * Caches the settings for each set of overrides, because all nodes request them after every change of a topic. As in a server, each call
+ * returns a new object.
+ */
+function topicSettingsOf(
+  variant: Variant,
+  config: BrokerConfig,
+  topic: string,
+  overrides: ConfigOverrides,
+): TopicSettings {
+  const upkeep = upkeepConfig(config, topic);
+  if (upkeep !== undefined) return simulated(variant, topicSettings(upkeep, PRODUCER_ID_EXPIRATION_MS), {});
+  // Every node has its own image, so compare the content.
+  const key = JSON.stringify([...overrides]);
+  let settings = variant.settings.get(key);
+  if (settings === undefined) {
+    settings = topicSettings(topicConfigOf(config, overrides), PRODUCER_ID_EXPIRATION_MS);
+    variant.settings.set(key, settings);
+  }
+  // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and compaction.
+  const segmentBytes = isInternalTopic(topic)
+    ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
+    : variant.recordSegmentBytes;
+  const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
+  if (variant.later?.hasRetention === true && topic.startsWith(LATER_TOPIC_PREFIX)) {
+    return simulated(variant, settings, { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 });
+  }
+  if (variant.hasJobRetention && topic === JOB_TOPIC) {
+    const log = { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 };
+    return simulated(variant, { ...settings, retentionGroups: [JOB_GROUP] }, log);
+  }
+  return simulated(variant, settings, {
+    segmentBytes,
+    retentionMs: NO_LIMIT,
+    minCleanableDirtyRatio: 1,
+    ...outage,
+  });
+}
+
+function simulated(variant: Variant, settings: TopicSettings, more: Partial<LogConfig>): TopicSettings {
+  const small = { segmentBytes: variant.recordSegmentBytes, fileDeleteDelayMs: 500 };
+  return { ...settings, log: { ...settings.log, ...small, ...more } };
+}

@@ -1,0 +1,14 @@
+// Mistakes in the detection of unreachable brokers. `find` refers to the compiled files. A broker that receives nothing soon knows no
+// controller and stops its heartbeats, so the controller package tests what heartbeats prove.
+
+import type { Mutant } from './mutant.ts';
+
+export const reachabilityMutants: readonly Mutant[] = [
+  {
+    name: 'one witness is enough to fence a broker',
+    file: 'controller/dist/brokers/unreachable-brokers.js',
+    find: 'accusers >= MIN_ACCUSERS && accusers * 2 > votes.length',
+    replace: 'accusers >= 1',
+    expected: ['healthy-broker-fenced'],
+  },
+];
