@@ -2,25 +2,11 @@
 // module-level state. The protocol adapters add a listener name for each listener.
 
 import type { BrokerConfig } from '@tidemark/config';
-import type {
-  GroupCoordinator,
-  HangingTransactions,
-  JobIds,
-  InternalTopic,
-  ScheduleCoordinator,
-  ScheduleForwarder,
-  Schedules,
-  ShareMembers,
-  SharePartitions,
-  ShareStates,
-  TransactionCoordinator,
-  CoordinatorGate,
-} from '@tidemark/coordinators';
 import type { BrokerId, Clock } from '@tidemark/core';
-import type { DiskStatus, JobParts } from '@tidemark/node';
-import type { MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { BrokerServices, DiskStatus } from '@tidemark/node';
+import type { MetadataNode } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
-import type { InternalProducer, RecordSearch, ReplicaManager } from '@tidemark/replica';
+import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { Log, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
@@ -58,27 +44,10 @@ export interface NodeContext {
   readonly log: Log;
 }
 
-export interface BrokerContext extends NodeContext {
+export interface BrokerContext extends NodeContext, BrokerServices {
   readonly codecs: Codecs;
   readonly replicas: ReplicaManager;
-  readonly producerIds: ProducerIds;
-  readonly internalProducer: InternalProducer;
-  readonly groups: GroupCoordinator;
-  readonly offsetsTopic: InternalTopic;
-  readonly transactions: TransactionCoordinator;
-  readonly transactionGate: CoordinatorGate;
-  readonly hangingTransactions: HangingTransactions;
-  readonly transactionsTopic: InternalTopic;
-  readonly jobs: JobParts;
-  readonly recordSearch: RecordSearch;
   readonly fetchReaders: FetchReaders;
-  readonly sharePartitions: SharePartitions;
-  readonly shareMembers: ShareMembers;
-  readonly shareStates: ShareStates;
-  readonly jobIds: JobIds;
-  readonly schedules: Schedules;
-  readonly scheduleCoordinator: ScheduleCoordinator;
-  readonly scheduleForwarder: ScheduleForwarder;
 }
 
 export const isBrokerContext = (context: NodeContext): context is BrokerContext =>

@@ -16,8 +16,7 @@ import {
 import { VERSION } from '@tidemark/core';
 import { StreamSlots, type GatewayContext } from '@tidemark/gateway';
 import type { HealthRegistry } from '@tidemark/grpc';
-import type { OpenBroker, OpenNode } from '@tidemark/node';
-import { RecordSearch } from '@tidemark/replica';
+import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices } from './grpc/services.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
@@ -29,7 +28,7 @@ import type { TokenVerifier } from './security/token-verifier.ts';
 export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'codecs' | 'metadata'> {
   readonly disk?: OpenNode['disk'];
   /** Undefined on a node without the broker role. */
-  readonly broker: Omit<OpenBroker, 'lifecycle' | 'epoch'> | undefined;
+  readonly broker: BrokerServices | undefined;
 }
 
 /** The parts of the process that request handlers need. */
@@ -84,7 +83,10 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   });
   const shared: ProcessContext = {
     ...process,
-    ...{ self, clusterId, metadata, closing },
+    self,
+    clusterId,
+    metadata,
+    closing,
     disk: node.disk,
     gateway: gatewayOf(node, process),
     replicas: undefined,
@@ -96,23 +98,8 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     listenerName: 'CLIENT',
   };
   if (broker === undefined) return shared;
-  const { replicas, producerIds, groups, offsetsTopic } = broker;
-  const { transactions, transactionGate, hangingTransactions, transactionsTopic } = broker;
-  const { sharePartitions, shareMembers, shareStates } = broker;
-  const { schedules, scheduleCoordinator, scheduleForwarder } = broker;
-  const { internalProducer, jobIds } = broker;
-  internalProducer.usePolicy(ownerPolicy(shared));
-  const recordSearch = new RecordSearch({ clock, codecs, replicas });
-  return {
-    ...{ ...shared, codecs, replicas, producerIds, groups, offsetsTopic },
-    ...{ transactions, transactionGate, hangingTransactions, transactionsTopic },
-    ...{ sharePartitions, shareMembers, shareStates, recordSearch },
-    internalProducer,
-    jobIds,
-    fetchReaders: new FetchReaders(clock),
-    jobs: broker.jobs,
-    ...{ schedules, scheduleCoordinator, scheduleForwarder },
-  };
+  broker.internalProducer.usePolicy(ownerPolicy(shared));
+  return { ...shared, ...broker, codecs, fetchReaders: new FetchReaders(clock) };
 }
 
 function gatewayOf(

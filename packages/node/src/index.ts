@@ -1,9 +1,8 @@
 export * from './disk/full-disk.ts';
-export type { JobParts } from './job-parts.ts';
 export { CatchUp, type CatchUpStep } from './catch-up.ts';
 export * from './node-ports.ts';
 export { nodeSettings, type NodeSettings } from './node-settings.ts';
 export { checkMetaProperties, readMetaProperties, type MetaProperties } from './meta-properties.ts';
 export { METADATA_STORE_NAME } from './log-directory.ts';
-export { openNode, type OpenBroker, type OpenNode } from './open-node.ts';
+export { openNode, type BrokerServices, type OpenBroker, type OpenNode } from './open-node.ts';
 export { StartupError } from './startup-error.ts';

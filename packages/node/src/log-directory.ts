@@ -86,7 +86,12 @@ export function openLogFolder(
   const { disk, clock, prng, codecs, batchWorker, log, failure } = ports;
   return LogFolder.open({
     ...folder,
-    ...{ disk, clock, prng, codecs, batchWorker, onDiskFull },
+    disk,
+    clock,
+    prng,
+    codecs,
+    batchWorker,
+    onDiskFull,
     directory: ROOT,
     buffers: ports.buffers,
     maxOpenFiles: ports.maxOpenFiles,

@@ -79,7 +79,16 @@ export async function openMetadata(
   );
   return MetadataNode.open({
     ...settings,
-    ...{ endpoint, clusterId, configuredVoters, directory, config, isLogNew, store, network, clock, prng },
+    endpoint,
+    clusterId,
+    configuredVoters,
+    directory,
+    config,
+    isLogNew,
+    store,
+    network,
+    clock,
+    prng,
     self: { nodeId, directoryId },
     isController: role.isController,
     broker: role.isBroker ? (identity.nodeId as BrokerId) : undefined,

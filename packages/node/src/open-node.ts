@@ -8,53 +8,33 @@
 // -> close metadata -> close the log directory, which writes the clean-shutdown marker last.
 
 import { nodeRole } from '@tidemark/config';
-import {
-  InternalTopic,
-  offsetsTopicSettings,
-  type GroupCoordinator,
-  type JobIds,
-  transactionTopicSettings,
-} from '@tidemark/coordinators';
 import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/core';
 import type { LogFolder } from '@tidemark/log';
-import { type BrokerLifecycle, type MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { BrokerLifecycle, MetadataNode, ProducerIds } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
-import type { InternalProducer, ReplicaManager } from '@tidemark/replica';
-import {
-  brokerLifecycle,
-  fullDisk,
-  groupCoordinator,
-  internalProducerOf,
-  registered,
-  replicaManager,
-  scheduleParts,
-  shareParts,
-  jobIdsOf,
-  transactionParts,
-  type ScheduleParts,
-  type ShareParts,
-  type TransactionParts,
-} from './broker-parts.ts';
+import { type InternalProducer, RecordSearch, type ReplicaManager } from '@tidemark/replica';
+import { brokerLifecycle, featureContext, fullDisk, registered, replicaManager } from './broker-parts.ts';
 import { CatchUp } from './catch-up.ts';
 import { DirectoryLevel } from './directory-level.ts';
 import { DiskHealth } from './disk-health.ts';
 import type { FullDisk } from './disk/full-disk.ts';
-import { jobParts, type JobParts } from './job-parts.ts';
+import { openFeatures, type FeatureServices } from './features/broker-features.ts';
+import type { Feature } from './features/feature.ts';
 import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
 import type { ClientServer, DiskStatus, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { openMetadata } from './open-metadata.ts';
 
-/** The parts that only nodes with the broker role have. */
-export interface OpenBroker extends TransactionParts, ShareParts, ScheduleParts {
-  readonly jobs: JobParts;
-  readonly jobIds: JobIds;
+/** The parts of a broker that serve requests. */
+export interface BrokerServices extends FeatureServices {
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIds;
   readonly internalProducer: InternalProducer;
-  readonly groups: GroupCoordinator;
-  readonly offsetsTopic: InternalTopic;
-  readonly transactionsTopic: InternalTopic;
+  readonly recordSearch: RecordSearch;
+}
+
+/** The parts that only nodes with the broker role have. */
+export interface OpenBroker extends BrokerServices {
   readonly lifecycle: BrokerLifecycle;
   readonly epoch: BrokerEpoch;
 }
@@ -109,7 +89,9 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
   parts.store = await ports.openStore();
   const metadata = await openMetadata(ports, settings, {
-    ...{ identity, folder, onDiskFull },
+    identity,
+    folder,
+    onDiskFull,
     store: parts.store,
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
@@ -124,61 +106,29 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
   const lifecycle = brokerLifecycle(ports, settings, {
-    ...{ metadata, folder, identity },
+    metadata,
+    folder,
+    identity,
     wantsFence: () => diskHealth.isWithdrawn || parts.fullDisk?.wantsFence === true,
     withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;
   parts.fullDisk = fullDisk(ports, {
-    ...{ self, metadata, folder, lifecycle },
+    self,
+    metadata,
+    folder,
+    lifecycle,
     onRoom: () => parts.replicas?.roomFound(),
   });
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await registered(lifecycle);
   const replicas = replicaManager(ports, settings, { self, metadata, folder, lifecycle, epoch });
   parts.replicas = replicas;
-  replicas.floors.connect({
-    self,
-    clock: ports.clock,
-    requests: metadata.peerRequests,
-    image: () => metadata.image,
-  });
-  // Created before the partitions are opened, so that the coordinator sees every leadership change.
-  const groups = groupCoordinator(ports, settings, { self, metadata, replicas });
-  parts.groups = groups;
-  const producerIds = new ProducerIds(() =>
-    metadata.submit(
-      { type: 'allocateProducerIds', brokerId: self, brokerEpoch: epoch },
-      settings.lifecycle.requestTimeoutMs,
-    ),
-  );
-  const transactions = transactionParts(ports, settings, { self, metadata, replicas, groups, producerIds });
-  parts.transactions = transactions;
-  const internalProducer = internalProducerOf(ports, settings, { self, metadata, replicas });
-  const shares = shareParts(ports, settings, { self, metadata, replicas, groups, internalProducer });
-  parts.shares = shares;
-  const schedules = scheduleParts(ports, settings, {
-    self,
-    metadata,
-    replicas,
-    producerIds,
-    internalProducer,
-  });
-  parts.schedules = schedules;
-  const jobIds = jobIdsOf(ports, settings, { self, metadata, replicas, ...shares, ...schedules });
-  parts.jobIds = jobIds;
-  const jobs = jobParts(ports, {
-    jobIds,
-    self,
-    metadata,
-    replicas,
-    producerIds,
-    internalProducer,
-    ...shares,
-    ...schedules,
-  });
-  parts.jobs = jobs;
-  observer.onBroker?.(replicas, groups);
+  const context = featureContext(ports, settings, { self, metadata, replicas, epoch });
+  replicas.floors.connect(context.calls);
+  parts.features = openFeatures(context, settings);
+  const { services } = parts.features;
+  observer.onBroker?.(replicas, services.groups);
   observer.onStage?.('opening the partitions');
   await replicas.start();
   // The broker is unfenced only now, so that it can become leader only of partitions whose logs are open.
@@ -186,17 +136,11 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   lifecycle.ready();
   observer.onStage?.('catching up with the metadata: the controller has not unfenced this broker yet');
   await lifecycle.unfenced();
-  const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
-  const transactionsTopic = new InternalTopic(metadata, transactionTopicSettings(config));
+  const { producerIds, internalProducer } = context;
+  const recordSearch = new RecordSearch({ clock: ports.clock, codecs, replicas });
   return {
     ...node,
-    broker: {
-      ...{ replicas, producerIds, groups, offsetsTopic, lifecycle, epoch },
-      ...{ ...transactions, transactionsTopic, ...shares, ...schedules },
-      internalProducer,
-      jobs,
-      jobIds,
-    },
+    broker: { ...services, replicas, producerIds, internalProducer, recordSearch, lifecycle, epoch },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };
 }
@@ -227,20 +171,14 @@ async function shutDown(
   clients: ClientServer,
   epoch?: BrokerEpoch,
 ): Promise<void> {
-  const { lifecycle, groups, transactions, shares, schedules, replicas, metadata } = parts;
+  const { lifecycle, replicas, metadata } = parts;
   // After a fatal failure the node must not request a controlled shutdown, because its state cannot be trusted.
   if (lifecycle !== undefined && controlledShutdownMs !== undefined && !failure.isRaised) {
     const isControlled = await lifecycle.shutDown(controlledShutdownMs);
     if (!isControlled) log.warn({}, 'leadership was not transferred within controlled.shutdown.timeout.ms');
   }
   clients.stop();
-  // Members waiting for a rebalance can wait longer than the grace period, so their calls are ended first.
-  await groups?.close();
-  parts.jobs?.deadLetters.close();
-  await closeTransactions(transactions);
-  parts.jobIds?.close();
-  await closeShares(shares);
-  await closeSchedules(schedules);
+  await parts.closeFeatures();
   replicas?.drain();
   await clients.drained();
   // Transferring leadership saves the other voters from waiting for an election timeout.
@@ -248,25 +186,6 @@ async function shutDown(
     await metadata.transferLeadership(undefined, TRANSFER_MS);
   }
   await parts.close(epoch);
-}
-
-async function closeTransactions(parts: TransactionParts | undefined): Promise<void> {
-  parts?.transactionGate.close();
-  parts?.hangingTransactions.close();
-  await parts?.transactions.close();
-}
-
-async function closeShares(parts: ShareParts | undefined): Promise<void> {
-  await parts?.shareActivator.close();
-  await parts?.sharePartitions.close();
-  parts?.shareStates.close();
-  await parts?.shareStateCoordinator.close();
-}
-
-async function closeSchedules(parts: ScheduleParts | undefined): Promise<void> {
-  parts?.schedules.close();
-  parts?.scheduleForwarder.close();
-  await parts?.scheduleCoordinator.close();
 }
 
 /** The parts that are open, also while the node starts. */
@@ -281,15 +200,16 @@ class NodeParts {
   fullDisk: FullDisk | undefined;
   lifecycle: BrokerLifecycle | undefined;
   replicas: ReplicaManager | undefined;
-  groups: GroupCoordinator | undefined;
-  transactions: TransactionParts | undefined;
-  jobIds: JobIds | undefined;
-  shares: ShareParts | undefined;
-  schedules: ScheduleParts | undefined;
-  jobs: JobParts | undefined;
+  features: Feature<FeatureServices> | undefined;
 
   constructor(diskHealth: DiskHealth) {
     this.diskHealth = diskHealth;
+  }
+
+  async closeFeatures(): Promise<void> {
+    const { features } = this;
+    this.features = undefined;
+    await features?.close();
   }
 
   /** With the epoch of a broker that was running, so that its next registration can refer to it. */
@@ -305,12 +225,7 @@ class NodeParts {
     this.catchUp?.close();
     this.fullDisk?.close();
     this.lifecycle?.close();
-    await this.groups?.close();
-    this.jobs?.deadLetters.close();
-    await closeTransactions(this.transactions);
-    this.jobIds?.close();
-    await closeShares(this.shares);
-    await closeSchedules(this.schedules);
+    await this.closeFeatures();
     await this.replicas?.close();
     await this.diskHealth.stop();
     await this.metadata?.close();

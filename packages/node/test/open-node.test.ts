@@ -28,7 +28,10 @@ class Machine {
     if (!resolved.ok) throw new RangeError('not a configuration');
     const log = (_fields: object, message: string): void => void this.events.push(message);
     const ports = {
-      ...{ clock: this.clock, prng: new SimPrng(1), disk: this.#disk, codecs: {} as Codecs },
+      clock: this.clock,
+      prng: new SimPrng(1),
+      disk: this.#disk,
+      codecs: {} as Codecs,
       directory: '/data',
       openStore: () => Promise.resolve(this.#store),
       openNetwork: () => this.#network.join(1 as NodeId),

@@ -1,0 +1,52 @@
+// The features of a broker. To add one, write its module and list it here. Request handlers then find its services in their context.
+
+import type { BrokerConfig } from '@tidemark/config';
+import { defaultCoordinatorLimits } from '@tidemark/coordinators';
+import type { Feature, FeatureContext } from './feature.ts';
+import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
+import { openJobs, type JobServices } from './jobs.ts';
+import { openSchedules, scheduleFeatureSettings, type ScheduleServices } from './schedules.ts';
+import { openShareGroups, shareFeatureSettings, type ShareServices } from './share-groups.ts';
+import { openTransactions, transactionFeatureSettings, type TransactionServices } from './transactions.ts';
+
+export type FeatureServices = GroupServices &
+  TransactionServices &
+  ShareServices &
+  ScheduleServices &
+  JobServices;
+
+export type FeatureSettings = Readonly<ReturnType<typeof featureSettings>>;
+
+export function featureSettings(config: BrokerConfig) {
+  const limits = {
+    ...defaultCoordinatorLimits,
+    appendLingerMs: config.get('group.coordinator.append.linger.ms'),
+  };
+  return {
+    groups: groupFeatureSettings(config, limits),
+    transactions: transactionFeatureSettings(config, limits),
+    shares: shareFeatureSettings(config, limits),
+    schedules: scheduleFeatureSettings(config, limits),
+  };
+}
+
+export function openFeatures(context: FeatureContext, settings: FeatureSettings): Feature<FeatureServices> {
+  const groups = openGroups(context, settings.groups);
+  const transactions = openTransactions(context, settings.transactions, groups.services);
+  const shares = openShareGroups(context, settings.shares, groups.services);
+  const schedules = openSchedules(context, settings.schedules);
+  const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
+  return {
+    services: {
+      ...groups.services,
+      ...transactions.services,
+      ...shares.services,
+      ...schedules.services,
+      ...jobs.services,
+    },
+    close: async () => {
+      // Members can wait for a rebalance longer than the grace period, so their requests end first.
+      for (const feature of [groups, jobs, transactions, shares, schedules]) await feature.close();
+    },
+  };
+}

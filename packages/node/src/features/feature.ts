@@ -1,0 +1,35 @@
+// What a feature gets from its broker, and what it gives back. See `broker-features.ts` for the list of features.
+
+import type { BrokerConfig } from '@tidemark/config';
+import type { MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { CallContext, InternalProducer, ReplicaManager } from '@tidemark/replica';
+import type { NodePorts } from '../node-ports.ts';
+
+export interface FeatureContext extends Pick<NodePorts, 'clock' | 'codecs' | 'log' | 'prng'> {
+  readonly config: BrokerConfig;
+  readonly metadata: MetadataNode;
+  /** Its partitions are opened after all features, so that these see every change of leadership. */
+  readonly replicas: ReplicaManager;
+  readonly producerIds: ProducerIds;
+  readonly internalProducer: InternalProducer;
+  /** For requests to other brokers. */
+  readonly calls: CallContext;
+  /** `MetadataNode.readBarrier` with `controller.quorum.request.timeout.ms`. */
+  readonly readBarrier: () => ReturnType<MetadataNode['readBarrier']>;
+  /** Logs an error that the feature recovers from. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** Returns a callback that ends the process because of a bug in `subject`, such as "a group coordinator". */
+  readonly fatalIn: (subject: string) => (cause: unknown) => void;
+}
+
+export interface Feature<Services> {
+  /** What request handlers and later features use. */
+  readonly services: Services;
+  /** Ends the feature's pending requests and timers. Called once, while the partitions are still open. */
+  close(): Promise<void> | void;
+}
+
+/** The options that all coordinators have in common. They follow the image that the replicas have applied. */
+export function coordinatorContext({ calls, clock, codecs, onError, replicas }: FeatureContext) {
+  return { self: calls.self, clock, codecs, onError, image: () => replicas.image };
+}

@@ -1,0 +1,86 @@
+// Consumer groups, the membership of share groups, and committed offsets.
+
+import type { BrokerConfig } from '@tidemark/config';
+import {
+  GroupCoordinator,
+  InternalTopic,
+  memberOverrides,
+  offsetsTopicSettings,
+  shareResetOf,
+  ShareStarts,
+  type CoordinatorLimits,
+  type GroupCoordinatorOptions,
+} from '@tidemark/coordinators';
+import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
+import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
+
+export interface GroupServices {
+  /** The groups that this broker coordinates. */
+  readonly groups: GroupCoordinator;
+  readonly offsetsTopic: InternalTopic;
+}
+
+export type GroupFeatureSettings = Pick<GroupCoordinatorOptions, 'limits' | 'retentionCheckMs' | 'settings'>;
+
+export function groupFeatureSettings(config: BrokerConfig, limits: CoordinatorLimits): GroupFeatureSettings {
+  return {
+    settings: groupSettings(config),
+    limits,
+    retentionCheckMs: config.get('offsets.retention.check.interval.ms'),
+  };
+}
+
+function groupSettings(config: BrokerConfig): GroupSettings {
+  return {
+    ...defaultGroupSettings,
+    minSessionTimeoutMs: config.get('group.min.session.timeout.ms'),
+    maxSessionTimeoutMs: config.get('group.max.session.timeout.ms'),
+    initialRebalanceDelayMs: config.get('group.initial.rebalance.delay.ms'),
+    maxSize: config.get('group.max.size'),
+    maxShareGroups: config.get('group.share.max.groups.per.partition'),
+    offsetMetadataMaxBytes: config.get('offset.metadata.max.bytes'),
+    offsetsRetentionMs: config.get('offsets.retention.minutes') * 60_000,
+    commitTimeoutMs: config.get('offsets.commit.timeout.ms'),
+    consumer: {
+      sessionTimeoutMs: config.get('group.consumer.session.timeout.ms'),
+      heartbeatIntervalMs: config.get('group.consumer.heartbeat.interval.ms'),
+      maxSize: config.get('group.consumer.max.size'),
+      migrationPolicy: config.get('group.consumer.migration.policy'),
+    },
+    share: {
+      sessionTimeoutMs: config.get('group.share.session.timeout.ms'),
+      heartbeatIntervalMs: config.get('group.share.heartbeat.interval.ms'),
+      maxSize: config.get('group.share.max.size'),
+    },
+  };
+}
+
+export function openGroups(context: FeatureContext, settings: GroupFeatureSettings): Feature<GroupServices> {
+  const { calls, config, metadata, prng, readBarrier, replicas } = context;
+  const starts = new ShareStarts({ ...calls, replicas });
+  const resetOf = (groupId: string) => shareResetOf(config, metadata.image.groupConfigs(groupId));
+  const groups = new GroupCoordinator({
+    ...settings,
+    settings: {
+      ...settings.settings,
+      overrides: memberOverrides(() => metadata.image),
+    },
+    ...coordinatorContext(context),
+    prng,
+    shareOffsets: {
+      start: async (partition) => {
+        // The start is decided only once, and the group may have got its settings just before its first member joined.
+        const current = await readBarrier();
+        return current.ok ? starts.find({ ...partition, ...resetOf(partition.groupId) }) : current;
+      },
+      end: (partition) => starts.end({ ...partition, ...resetOf(partition.groupId) }),
+    },
+    onFatal: context.fatalIn('a group coordinator'),
+  });
+  groups.follow({
+    followLeaderships: (listener) => replicas.followLeaderships(listener),
+    onImage: (listener) => metadata.onImage(listener),
+  });
+  const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
+  return { services: { groups, offsetsTopic }, close: () => groups.close() };
+}

@@ -1,0 +1,66 @@
+// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, and the resending of dead letters.
+
+import { DeadLetterIndexes, JobIdMemory, JobIds, JobMetrics, JobQueries } from '@tidemark/coordinators';
+import { JobAdmission } from '@tidemark/replica';
+import type { Feature, FeatureContext } from './feature.ts';
+import type { ScheduleServices } from './schedules.ts';
+import type { ShareFeatureSettings, ShareServices } from './share-groups.ts';
+
+export interface JobServices {
+  readonly jobIds: JobIds;
+  readonly jobs: {
+    readonly queries: JobQueries;
+    readonly deadLetters: DeadLetterIndexes;
+    readonly metrics: JobMetrics;
+  };
+}
+
+export function openJobs(
+  context: FeatureContext,
+  shares: ShareFeatureSettings,
+  { sharePartitions, shareStates }: ShareServices,
+  { schedules, scheduleForwarder }: ScheduleServices,
+): Feature<JobServices> {
+  const {
+    calls,
+    clock,
+    codecs,
+    config,
+    internalProducer,
+    metadata,
+    onError,
+    producerIds,
+    readBarrier,
+    replicas,
+  } = context;
+  const sources = { ...calls, codecs, replicas, sharePartitions, schedules };
+  const jobIds = new JobIds({
+    ...sources,
+    forwarder: scheduleForwarder,
+    states: shareStates,
+    memory: new JobIdMemory(config.get('job.ids.max.bytes')),
+    windowMs: (topic) => shares.settings(metadata.image, topic).deduplicationWindowMs,
+    readBarrier,
+    onFatal: context.fatalIn('the job IDs of a queue'),
+  });
+  sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
+  replicas.followLeaderships(jobIds);
+  replicas.useJobAdmission(new JobAdmission({ clock, codecs, jobIds }));
+
+  const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
+  const queries = new JobQueries(options);
+  const deadLetters = new DeadLetterIndexes({
+    ...options,
+    producer: internalProducer,
+    newProducerId: () => producerIds.next(),
+  });
+  replicas.followLeaderships(deadLetters);
+  const metrics = new JobMetrics({ ...options, queries, deadLetters });
+  return {
+    services: { jobIds, jobs: { queries, deadLetters, metrics } },
+    close: () => {
+      deadLetters.close();
+      jobIds.close();
+    },
+  };
+}

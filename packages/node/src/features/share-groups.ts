@@ -1,0 +1,137 @@
+// Share groups (KIP-932): the delivery of records from partition leaders, their stored states, and dead letters.
+
+import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  DeadLetterWriter,
+  InternalTopic,
+  RecordInspector,
+  ShareActivator,
+  shareGroupSettings,
+  ShareMembers,
+  SharePartitions,
+  ShareRates,
+  ShareStateCoordinator,
+  ShareStates,
+  shareStateTopicSettings,
+  type CoordinatorLimits,
+  type ShareGroupSettings,
+  type SharePartitionsOptions,
+  type ShareStateCoordinatorOptions,
+} from '@tidemark/coordinators';
+import { PAGE_BATCHES } from '@tidemark/queue';
+import { serveBrokerBarriers } from '@tidemark/quorum';
+import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
+import type { GroupServices } from './groups.ts';
+
+export interface ShareServices {
+  /** The share partitions that this broker serves. */
+  readonly sharePartitions: SharePartitions;
+  readonly shareMembers: ShareMembers;
+  /** The stored states of all share partitions. */
+  readonly shareStates: ShareStates;
+  /** The states that this broker coordinates. */
+  readonly shareStateCoordinator: ShareStateCoordinator;
+}
+
+export type ShareFeatureSettings = Pick<
+  ShareStateCoordinatorOptions,
+  'commitTimeout' | 'limits' | 'pageBatches'
+> &
+  Pick<SharePartitionsOptions, 'maxWaitingFetches' | 'writeTimeoutMs'> & {
+    /** The settings of a share group under the given image. */
+    readonly settings: (image: MetadataImage, groupId: string) => ShareGroupSettings;
+  };
+
+export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLimits): ShareFeatureSettings {
+  const writeTimeout = 'share.coordinator.write.timeout.ms';
+  const [paged, unpaged] = [
+    new WeakMap<object, ShareGroupSettings>(),
+    new WeakMap<object, ShareGroupSettings>(),
+  ];
+  return {
+    settings: (image, groupId) => {
+      const overrides = image.groupConfigs(groupId);
+      const hasPages = image.allows('shareStatePages');
+      const known = hasPages ? paged : unpaged;
+      const before = known.get(overrides);
+      if (before !== undefined) return before;
+      const settings = shareGroupSettings(groupConfigOf(config, overrides), hasPages);
+      known.set(overrides, settings);
+      return settings;
+    },
+    limits,
+    commitTimeout: { ms: config.get(writeTimeout), setting: writeTimeout },
+    writeTimeoutMs: config.get(writeTimeout),
+    maxWaitingFetches: 10_000,
+    pageBatches: PAGE_BATCHES,
+  };
+}
+
+export function openShareGroups(
+  context: FeatureContext,
+  shares: ShareFeatureSettings,
+  { groups }: GroupServices,
+): Feature<ShareServices> {
+  const { calls, clock, codecs, config, internalProducer, log, metadata, onError, replicas } = context;
+  const onFatal = context.fatalIn('a share group');
+  const shareStateCoordinator = new ShareStateCoordinator({
+    ...shares,
+    ...coordinatorContext(context),
+    onFatal,
+    rateLimit: (groupId) => shares.settings(metadata.image, groupId).rateLimit,
+  });
+  shareStateCoordinator.follow(replicas);
+  const topic = new InternalTopic(metadata, shareStateTopicSettings(config));
+  const shareStates = new ShareStates({
+    ...calls,
+    coordinator: shareStateCoordinator,
+    ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
+  });
+  const deadLetters = new DeadLetterWriter({ ...calls, codecs, replicas, producer: internalProducer });
+  const sharePartitions = new SharePartitions({
+    ...shares,
+    clock,
+    replicas,
+    states: shareStates,
+    deadLetters,
+    onError,
+    onFatal,
+    inspector: new RecordInspector({ clock, codecs }),
+    permits: new ShareRates(calls, shareStateCoordinator),
+    settings: (groupId) => shares.settings(metadata.image, groupId),
+    onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
+      log.warn(
+        { partition: name, group: groupId, offset, bytes, reason: error?.message },
+        'retention waits for a share group in share.retention.groups; let its workers finish the records, delete them, or delete the group',
+      ),
+  });
+  sharePartitions.follow();
+  replicas.floors.add(sharePartitions.retention);
+  metadata.onImage(() => {
+    sharePartitions.settingsChanged();
+    shareStateCoordinator.settingsChanged();
+  });
+  serveBrokerBarriers(metadata);
+  groups.useShareStates(shareStates);
+  const shareMembers = new ShareMembers({
+    ...calls,
+    check: (groupId, memberId) => groups.checkShareMember(groupId, memberId),
+  });
+  const shareActivator = new ShareActivator({
+    ...calls,
+    coordinator: shareStateCoordinator,
+    partitions: sharePartitions,
+    settings: (groupId) => shares.settings(metadata.image, groupId),
+    onError,
+  });
+  return {
+    services: { sharePartitions, shareMembers, shareStates, shareStateCoordinator },
+    close: async () => {
+      await shareActivator.close();
+      await sharePartitions.close();
+      shareStates.close();
+      await shareStateCoordinator.close();
+    },
+  };
+}
