@@ -119,7 +119,8 @@ describe('tidemark group and consume -g', function () {
     const letters = await json<readonly Row[]>(['dlq', 'list', 'packers']);
     expect(letters).to.have.length(1);
     expect(letters[0]).to.include({
-      ...{ origin: 'orders:0:4', deliveryCount: 1 },
+      origin: 'orders:0:4',
+      deliveryCount: 1,
       isOpen: true,
       reason: 'A consumer has rejected the record: no address',
     });

@@ -77,7 +77,8 @@ describe('Kafka clients', function () {
     const producer = kafkajs().producer();
     await producer.connect();
     const [sent] = await producer.send({
-      ...{ topic: 'from-kafkajs', compression: CompressionTypes.GZIP },
+      topic: 'from-kafkajs',
+      compression: CompressionTypes.GZIP,
       messages: [
         // kafkajs writes this timestamp into the header of the batch, although the next record has a later one.
         { key: 'a', value: '1', headers: { one: 'eins' }, timestamp: '1700000000000' },
@@ -191,7 +192,10 @@ describe('Kafka clients', function () {
       await producer.disconnect();
       expect(sent).to.include({ errorCode: 0, baseOffset: '0' });
       const stranger = new Kafka({
-        ...{ brokers, ssl: { ca: ssl.ca }, logLevel: logLevel.NOTHING, retry: { retries: 0 } },
+        brokers,
+        ssl: { ca: ssl.ca },
+        logLevel: logLevel.NOTHING,
+        retry: { retries: 0 },
       }).producer();
       expect(await stranger.connect().catch((error: unknown) => error)).to.be.an('error');
     } finally {

@@ -52,8 +52,11 @@ describe('queue consumers with a real broker', () => {
 
   const consumer = (options: Options = {}): Queue => {
     const queue = new QueueConsumer<Uint8Array, string>({
-      ...{ brokers: [`127.0.0.1:${broker.port}`], groupId: 'workers', topics: [topic] },
-      ...{ valueDeserializer: stringDeserializer, onError: (error) => errors.push(error) },
+      brokers: [`127.0.0.1:${broker.port}`],
+      groupId: 'workers',
+      topics: [topic],
+      valueDeserializer: stringDeserializer,
+      onError: (error) => errors.push(error),
       config: { 'fetch.max.wait.ms': 100 },
       ...options,
     });

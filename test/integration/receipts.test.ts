@@ -98,7 +98,12 @@ describe('tidemark produce --receipts and tidemark verify', function () {
     expect(document.findings).to.deep.equal([]);
     expect(document.summary).to.deep.include({ ok: true, receipts: (await linesOf()).length });
     expect(document.summary.records).to.deep.equal({
-      ...{ ok: RECORDS, lost: 0, moved: 0, changed: 0, expired: 0, unplaced: 0 },
+      ok: RECORDS,
+      lost: 0,
+      moved: 0,
+      changed: 0,
+      expired: 0,
+      unplaced: 0,
     });
     expect(code).to.equal(0);
     // Records were acknowledged by both the old and the new leader.

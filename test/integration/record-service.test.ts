@@ -308,7 +308,9 @@ describe('RecordService', function () {
       return answer?.receipts[0]?.error?.name;
     };
     const binding = (resourceType: 'group' | 'topic', operation: Binding['operation']): Binding => ({
-      ...{ resourceType, operation, principal: 'User:ann' },
+      resourceType,
+      operation,
+      principal: 'User:ann',
       resourceName: resourceType === 'topic' ? topic : group,
     });
     const join = { group, topics: [topic] };

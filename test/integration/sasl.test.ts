@@ -175,7 +175,10 @@ describe('a cluster with SASL users', function () {
       { ...who, resourceType: 'topic', resourceName: 'mine', patternType: 'prefixed', operation: 'all' },
     ]);
     const material = readTlsMaterial({
-      ...{ keystore: '', key: '', keyPassword: '', truststore: authority.file },
+      keystore: '',
+      key: '',
+      keyPassword: '',
+      truststore: authority.file,
       versions: ['TLSv1.3'],
     });
     const channel = new Channel(addresses['CLIENT']!, {
@@ -229,16 +232,24 @@ describe('a cluster with SASL users', function () {
     await must(['user', 'create', 'bob'], 'old\n');
     await library.security.createAcls([
       {
-        ...{ principal: 'User:bob', host: '*', permission: 'allow', operation: 'write' },
-        ...{ resourceType: 'topic', resourceName: 'orders', patternType: 'literal' },
+        principal: 'User:bob',
+        host: '*',
+        permission: 'allow',
+        operation: 'write',
+        resourceType: 'topic',
+        resourceName: 'orders',
+        patternType: 'literal',
       },
     ]);
     const producerWith = (password: string): Producer =>
       new Producer({
         brokers: [addresses['CLIENT']!],
         config: {
-          ...{ ...asAnnIs(), 'sasl.username': 'bob', 'sasl.password': password },
-          ...{ 'delivery.timeout.ms': 5_000, 'request.timeout.ms': 2_000 },
+          ...asAnnIs(),
+          'sasl.username': 'bob',
+          'sasl.password': password,
+          'delivery.timeout.ms': 5_000,
+          'request.timeout.ms': 2_000,
         },
       });
     const old = producerWith('old');

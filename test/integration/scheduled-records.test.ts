@@ -58,7 +58,9 @@ describe('scheduled records', function () {
   }
 
   const delayed = (topic: string, value: string, delayMs: number) => ({
-    ...{ topic, value, headers: { 'tidemark.delay.ms': String(delayMs), trace: value } },
+    topic,
+    value,
+    headers: { 'tidemark.delay.ms': String(delayMs), trace: value },
   });
 
   it('arrive when they are due, in this order, and never early', async () => {

@@ -120,7 +120,13 @@ const noPromises = [
   { selector: "NewExpression[callee.name='Promise']", message: 'PURE packages are synchronous.' },
 ];
 
-const noEnums = { selector: 'TSEnumDeclaration', message: 'Use a union or a const object.' };
+const restrictedEverywhere = [
+  { selector: 'TSEnumDeclaration', message: 'Use a union or a const object.' },
+  {
+    selector: 'SpreadElement > ObjectExpression',
+    message: 'List the properties instead of spreading a literal.',
+  },
+];
 
 export default {
   options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: 'error' },
@@ -155,7 +161,7 @@ export default {
         'no-restricted-exports': ['error', { restrictDefaultExports: { direct: true } }],
         'max-lines': ['error', { max: 600, skipBlankLines: true, skipComments: true }],
         'max-lines-per-function': ['error', { max: 110, skipBlankLines: true, skipComments: true }],
-        'tidemark/no-restricted-syntax': ['error', noEnums],
+        'tidemark/no-restricted-syntax': ['error', ...restrictedEverywhere],
       },
     },
     ...packages.map((name) => {
@@ -165,7 +171,7 @@ export default {
         rules['no-restricted-properties'] = ['error', ...noWorld];
         rules['tidemark/no-restricted-syntax'] = [
           'error',
-          noEnums,
+          ...restrictedEverywhere,
           noDate,
           ...(kind === 'pure' ? noPromises : []),
         ];

@@ -127,7 +127,12 @@ async function pack(name, described) {
     if (await declarations(source, code)) dependencies['@types/node'] = '>=20';
   }
   const manifest = {
-    ...{ name, version, description, keywords, license, engines },
+    name,
+    version,
+    description,
+    keywords,
+    license,
+    engines,
     ...(kind === 'library' ? library : command),
     ...(imports && { imports }),
     files: ['dist'],

@@ -5,8 +5,13 @@ import { AclAuthorizer } from '../src/access/authorizer.ts';
 describe('AclAuthorizer', () => {
   const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
   const binding = (resourceName: string, rest: Partial<AclBinding> = {}): AclBinding => ({
-    ...{ resourceType: 'group', patternType: 'prefixed', resourceName, principal: 'User:ann', host: '*' },
-    ...{ operation: 'read', permission: 'allow' },
+    resourceType: 'group',
+    patternType: 'prefixed',
+    resourceName,
+    principal: 'User:ann',
+    host: '*',
+    operation: 'read',
+    permission: 'allow',
     ...rest,
   });
   const authorizer = (...bindings: AclBinding[]): AclAuthorizer => {

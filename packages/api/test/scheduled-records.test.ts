@@ -35,7 +35,10 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
     quotas: { of: () => ({ waitMs: () => 0, use: () => 0 }) },
     replicas: {
       findPartition: ({ topic, partition }: { readonly topic: string; readonly partition: number }) => ({
-        ...{ topic, topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', index: partition, lastStableOffset: 1 },
+        topic,
+        topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
+        index: partition,
+        lastStableOffset: 1,
         highWatermark: 0,
         log,
         checkLeader: () => (isInformed && isReplaced ? failure('NOT_LEADER_OR_FOLLOWER') : undefined),

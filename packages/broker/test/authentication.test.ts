@@ -229,7 +229,8 @@ describe('a SASL listener', () => {
       return results.map(({ error }) => error?.name);
     };
     const described = await secured.admin.call(securityService.DescribeScramCredentials, {
-      ...{ users: ['fay'], includeSalts: true },
+      users: ['fay'],
+      includeSalts: true,
     });
     const keys = await scramKeysOf('SCRAM-SHA-256', 'new', 4096, described.credentials[0]!.salt);
     const credential = { ...keys, ...name } as never;

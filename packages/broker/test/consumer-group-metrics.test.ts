@@ -106,10 +106,16 @@ describe('consumer group metrics', () => {
 describe('consumer group lag', () => {
   it('is omitted for partitions without a local in-sync replica, and so is the sum of the topic', async () => {
     const replica = (partition: number, isLeader: boolean, inSync: boolean): unknown => ({
-      ...{ topic: 'orders', partition, isLeader, inSync, highWatermark: 10 },
+      topic: 'orders',
+      partition,
+      isLeader,
+      inSync,
+      highWatermark: 10,
     });
     const committed = [0, 1, 2, 3].map((partition) => ({
-      ...{ topic: 'orders', partition, committed: { offset: 4 } },
+      topic: 'orders',
+      partition,
+      committed: { offset: 4 },
     }));
     const context = {
       config: testConfig('/nowhere'),

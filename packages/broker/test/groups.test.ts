@@ -109,7 +109,9 @@ describe('GroupService', () => {
     expect(fetched.offsets[1]!.commitTimestampMs).to.be.closeTo(Date.now(), 60_000);
 
     const late = await call(groupService.CommitOffsets, {
-      ...{ groupId: 'g', memberId: one.memberId, generationId: 1 },
+      groupId: 'g',
+      memberId: one.memberId,
+      generationId: 1,
       offsets: [{ topic: 'orders', partition: 0, offset: 1 }],
     });
     expect(late.error?.name).to.equal('ILLEGAL_GENERATION');
@@ -337,8 +339,14 @@ describe('GroupService with random requests', () => {
     const calls: fc.Arbitrary<() => Promise<unknown>> = fc.oneof(
       fc
         .record({
-          ...{ groupId: text, memberId: text, groupInstanceId: text, clientId: text, reason: text },
-          ...{ sessionTimeoutMs: int, rebalanceTimeoutMs: int, protocolType: text },
+          groupId: text,
+          memberId: text,
+          groupInstanceId: text,
+          clientId: text,
+          reason: text,
+          sessionTimeoutMs: int,
+          rebalanceTimeoutMs: int,
+          protocolType: text,
           protocols: list(fc.record({ name: text, metadata: bytes })),
         })
         .map((request) => () => broker.call(groupService.JoinGroup, request)),
@@ -354,7 +362,10 @@ describe('GroupService with random requests', () => {
           ...who,
           offsets: list(
             fc.record({
-              ...{ topic: text, partition: int, leaderEpoch: int, metadata: text },
+              topic: text,
+              partition: int,
+              leaderEpoch: int,
+              metadata: text,
               offset: fc.constantFrom(-1, 0, 2 ** 53, 9e18),
             }),
           ),

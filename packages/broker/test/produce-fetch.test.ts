@@ -95,7 +95,8 @@ describe('Produce and Fetch', () => {
     for (const each of partitions) expect((await broker.produce({ ...each, batches })).error).to.equal(null);
     const { results } = await broker.call(logService.Fetch, {
       partitions: partitions.map((each) => ({ ...each, partitionMaxBytes: 2 ** 31 - 1 })),
-      ...{ decodeRecords: true, maxBytes: 2 ** 31 - 1 },
+      decodeRecords: true,
+      maxBytes: 2 ** 31 - 1,
     });
     const bytes = results
       .flatMap(({ records }) => records)

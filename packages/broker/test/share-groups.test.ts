@@ -56,7 +56,9 @@ describe('share groups over gRPC', () => {
   };
 
   const one = (offset: number, type: string, rest: ShareAcknowledgement = {}): ShareAcknowledgement => ({
-    ...{ firstOffset: offset, lastOffset: offset, ...rest },
+    firstOffset: offset,
+    lastOffset: offset,
+    ...rest,
     types: [`SHARE_ACKNOWLEDGE_TYPE_${type}` as 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT'],
   });
 

@@ -184,7 +184,8 @@ orders          1          -   25   20  two
 
   it('names the members that a rebalance is waiting for', () => {
     const slow = member('slow', [1], {
-      ...{ awaited: true, groupInstanceId: 'till-7' },
+      awaited: true,
+      groupInstanceId: 'till-7',
       sessionRemainingMs: 38_000,
     });
     const info = group({ state: 'PreparingRebalance', members: [member('one', [0]), slow] });
@@ -200,7 +201,9 @@ orders          1          -   25   20  two
 
   it('shows what blocks a group at the last stable offset, and does not suggest to skip it', () => {
     const transaction = {
-      ...{ producerId: 4, transactionalId: 'copy-1', state: 'Ongoing' },
+      producerId: 4,
+      transactionalId: 'copy-1',
+      state: 'Ongoing',
       sinceTimestampMs: NOW - 5000,
     };
     const blocked = [{ topic: 'orders', partition: 0, lastStableOffset: 4, highWatermark: 10, transaction }];

@@ -40,7 +40,9 @@ class FakeAdmin {
 
   listTopics(): Promise<unknown> {
     const partitions = this.places.map((place, partition) => ({
-      ...{ ...place, partition, removingReplicas: [] },
+      ...place,
+      partition,
+      removingReplicas: [],
     }));
     return Promise.resolve([{ name: 'orders', partitions }]);
   }
@@ -129,7 +131,10 @@ describe('cluster rebalance --by leaders', () => {
 
   it('moves no leaders to drained or fenced brokers', () => {
     const partitions = [0, 1, 2, 3].map((partition) => ({
-      ...{ topic: 'orders', partition, replicas: [1, 2, 3], leaderId: 2 },
+      topic: 'orders',
+      partition,
+      replicas: [1, 2, 3],
+      leaderId: 2,
     }));
     const states = { isDrained: (id: number) => id === 1, isFenced: (id: number) => id === 3 };
     const plan = balanceLeaderPlan(partitions, states);

@@ -3,7 +3,10 @@ import { compileFilter } from '../src/format/record-filter.ts';
 import type { RecordView } from '../src/format/output-format.ts';
 
 const record: RecordView = {
-  ...{ topic: 'orders', partition: 0, offset: 7, timestampMs: 0 },
+  topic: 'orders',
+  partition: 0,
+  offset: 7,
+  timestampMs: 0,
   key: Buffer.from('alice'),
   value: Buffer.from('{"order":{"id":42,"state":"open"},"items":["a","b"]}'),
   headers: [

@@ -8,11 +8,20 @@ import { Interruption } from '../src/interruption.ts';
 
 const voter = (nodeId: number, lastContactMs = 100) =>
   ({
-    ...{ nodeId, lastContactMs, directoryId: '', host: '', port: 0, matchOffset: 0, lag: 0 },
+    nodeId,
+    lastContactMs,
+    directoryId: '',
+    host: '',
+    port: 0,
+    matchOffset: 0,
+    lag: 0,
     state: 'replicating',
   }) as const;
 const partition = (inSyncReplicas: readonly number[]) => ({
-  ...{ topic: 'orders', partition: 0, replicaIds: [1, 2, 3], minInsyncReplicas: 2 },
+  topic: 'orders',
+  partition: 0,
+  replicaIds: [1, 2, 3],
+  minInsyncReplicas: 2,
   inSyncReplicas,
 });
 const single = { ...partition([1]), replicaIds: [1], minInsyncReplicas: 1 };

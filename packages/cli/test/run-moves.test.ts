@@ -71,7 +71,11 @@ class FakeAdmin {
 
 describe('partition moves', () => {
   const place: SizedPartition = {
-    ...{ topic: 'orders', partition: 0, replicas: [1, 2], addingReplicas: [], sizeBytes: 1 },
+    topic: 'orders',
+    partition: 0,
+    replicas: [1, 2],
+    addingReplicas: [],
+    sizeBytes: 1,
   };
 
   interface Start {
@@ -155,7 +159,8 @@ describe('partition moves', () => {
       return Promise.resolve();
     };
     const error: unknown = await start(new FakeAdmin((replicas) => replicas), {
-      ...{ yes: false, prepare },
+      yes: false,
+      prepare,
     }).done.catch((thrown: unknown) => thrown);
     expect(String(error)).to.include('confirmation needed, but stdin is not a terminal; add -y');
     expect(isPrepared).to.equal(false);

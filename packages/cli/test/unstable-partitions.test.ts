@@ -12,7 +12,11 @@ import { transactionSteps, waitTexts } from '../src/commands/transaction/unstabl
 const NOW = 1_700_000_000_000;
 
 const producer = (producerId: number, transactionStartOffset: number) => ({
-  ...{ producerId, transactionStartOffset, producerEpoch: 0, lastSequence: 0, coordinatorEpoch: 0 },
+  producerId,
+  transactionStartOffset,
+  producerEpoch: 0,
+  lastSequence: 0,
+  coordinatorEpoch: 0,
   lastTimestampMs: NOW - 90_000,
 });
 
@@ -40,11 +44,17 @@ const admin = (answers: Partial<Admin> = {}): Admin =>
 const ends = [0, 1].map((partition) => ({ topic: 'orders', partition, highWatermark: 25 }));
 
 const copy1: OpenTransaction = {
-  ...{ producerId: 4, transactionalId: 'copy-1', state: 'Ongoing' },
+  producerId: 4,
+  transactionalId: 'copy-1',
+  state: 'Ongoing',
   sinceTimestampMs: NOW - 300_000,
 };
 const unstable = (partition: number, transaction: OpenTransaction | undefined): UnstablePartition => ({
-  ...{ topic: 'orders', partition, lastStableOffset: 10, highWatermark: 25, transaction },
+  topic: 'orders',
+  partition,
+  lastStableOffset: 10,
+  highWatermark: 25,
+  transaction,
 });
 
 describe('partitions with an open transaction', () => {

@@ -27,7 +27,9 @@ class Scene {
       acknowledge: (address: string, request: ShareAcknowledgeRequest) => this.#answer(address, request),
     };
     this.acknowledger = new Acknowledger({
-      ...{ settings: queueSettings(undefined, 'workers'), clock: this.clock, random: seededRandom() },
+      settings: queueSettings(undefined, 'workers'),
+      clock: this.clock,
+      random: seededRandom(),
       ...({ metadata, calls } as unknown as Pick<
         ConstructorParameters<typeof Acknowledger>[0],
         'metadata' | 'calls'

@@ -22,7 +22,8 @@ describe('committed offsets of a consumer with manually assigned partitions', ()
 
   const open = (config: ConsumerOptions['config'] = {}): Consumer<Uint8Array, string> =>
     fixture.consumer<Uint8Array, string>({
-      ...{ valueDeserializer: stringDeserializer, groupId: 'billing' },
+      valueDeserializer: stringDeserializer,
+      groupId: 'billing',
       config: { 'auto.offset.reset': 'earliest', ...config },
     });
 
@@ -66,7 +67,9 @@ describe('committed offsets of a consumer with manually assigned partitions', ()
 
   it('belong to the topic ID, so that a recreated topic gets its own', async () => {
     const consumer = fixture.consumer<Uint8Array, string>({
-      ...{ valueDeserializer: stringDeserializer, groupId: 'billing', onTruncation: () => undefined },
+      valueDeserializer: stringDeserializer,
+      groupId: 'billing',
+      onTruncation: () => undefined,
       config: { 'auto.offset.reset': 'earliest' },
     });
     consumer.assign([at]);

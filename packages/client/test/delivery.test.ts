@@ -14,15 +14,17 @@ function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: nu
   const corrupt: string[] = [];
   const delivery = new Delivery({
     locked: {
-      ...{ topic: 'jobs', topicId: 'id', partition: 0, memberId: 'me' },
-      ...{ lockMs: 30_000, lockedUntilMs: 30_000 },
+      topic: 'jobs',
+      topicId: 'id',
+      partition: 0,
+      memberId: 'me',
+      lockMs: 30_000,
+      lockedUntilMs: 30_000,
     },
-    ...{
-      staleAtMs: Infinity,
-      brokerId: 1,
-      batches,
-      deserializers: { key: stringDeserializer, value: stringDeserializer },
-    },
+    staleAtMs: Infinity,
+    brokerId: 1,
+    batches,
+    deserializers: { key: stringDeserializer, value: stringDeserializer },
     acquired: acquired.map(([firstOffset, lastOffset]) => ({ firstOffset, lastOffset, deliveryCount: 2 })),
     start: 'SHARE_START_RULE_REPORT',
     onGap: (records) => gaps.push(range(records)),

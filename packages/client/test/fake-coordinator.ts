@@ -273,15 +273,14 @@ export class FakeCoordinator {
       groupId: asked.groupId as GroupId,
       memberId: asked.memberId as MemberId,
       instanceId: instanceOf(asked.groupInstanceId),
-      ...{
-        memberEpoch,
-        clientId,
-        clientHost: '/127.0.0.1',
-        rack: asked.rackId,
-        rebalanceTimeoutMs,
-        maxWaitMs,
-      },
-      ...{ topics: asked.subscribedTopics?.names, pattern: asked.subscribedPattern },
+      memberEpoch,
+      clientId,
+      clientHost: '/127.0.0.1',
+      rack: asked.rackId,
+      rebalanceTimeoutMs,
+      maxWaitMs,
+      topics: asked.subscribedTopics?.names,
+      pattern: asked.subscribedPattern,
       assignor: asked.serverAssignor,
       owned: owned && new Set(owned),
       mayDescribe: () => true,
@@ -289,10 +288,13 @@ export class FakeCoordinator {
     if (!response.ok) return { error: detail(response) };
     const { heartbeatIntervalMs, assignment } = response;
     const partitions = [...(assignment ?? [])].map(parsePartitionKey).map(({ topicId, partition }) => ({
-      ...{ topicId, partition, topic: topics.find(({ id }) => id === topicId)?.name ?? '' },
+      topicId,
+      partition,
+      topic: topics.find(({ id }) => id === topicId)?.name ?? '',
     }));
     return {
-      ...{ memberEpoch: response.memberEpoch, heartbeatIntervalMs },
+      memberEpoch: response.memberEpoch,
+      heartbeatIntervalMs,
       assignment: assignment === undefined ? null : { partitions },
     };
   }

@@ -50,7 +50,10 @@ export class FakeTransactions {
     );
     return {
       transactions: prepared.map(([transactionalId, { producerId, epoch }]) => ({
-        ...{ transactionalId, producerId, producerEpoch: epoch, preparedTimestampMs: 1 },
+        transactionalId,
+        producerId,
+        producerEpoch: epoch,
+        preparedTimestampMs: 1,
       })),
     };
   }

@@ -31,7 +31,9 @@ export async function startFixture(
   };
   coordinator.topics = () =>
     [...cluster.topics.values()].map(({ name, id, partitions }) => ({
-      ...{ name, id: id as TopicId, partitionCount: partitions.length },
+      name,
+      id: id as TopicId,
+      partitionCount: partitions.length,
     }));
   cluster.coordinator = coordinator;
   const open: (() => Promise<unknown>)[] = [];

@@ -17,8 +17,11 @@ const topic = (name: string, count: number, id = name) => ({
   name,
   id,
   partitions: Array.from({ length: count }, (_, partition) => ({
-    ...{ partition, leaderId: 1, leaderEpoch: 0 },
-    ...{ replicas: [1], inSyncReplicas: [1] },
+    partition,
+    leaderId: 1,
+    leaderEpoch: 0,
+    replicas: [1],
+    inSyncReplicas: [1],
   })),
 });
 
@@ -271,11 +274,19 @@ describe('a group with auto.offset.reset=latest', () => {
     const orders = () => topic('orders', count);
     const stop = () => undefined;
     const subscription = new Subscription({
-      ...{ wanted: ['orders'], clock: fixture.clock, timeoutMs: 1000 },
-      ...{ onRefused: () => undefined, onChange: () => undefined },
+      wanted: ['orders'],
+      clock: fixture.clock,
+      timeoutMs: 1000,
+      onRefused: () => undefined,
+      onChange: () => undefined,
       directory: {
-        ...{ topics: [], topic: orders, topicError: () => undefined, track: () => false },
-        ...{ keepTopics: () => stop, onChange: () => stop, watchTopics: () => stop },
+        topics: [],
+        topic: orders,
+        topicError: () => undefined,
+        track: () => false,
+        keepTopics: () => stop,
+        onChange: () => stop,
+        watchTopics: () => stop,
         refreshed: () => Promise.resolve(),
       },
       committed: () => {

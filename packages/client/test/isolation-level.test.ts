@@ -16,8 +16,11 @@ function written(value: string, producerId: number): Uint8Array {
 
 const marker = (type: ControlRecordType, producerId: number): Uint8Array =>
   buildEndTxnBatch({
-    ...{ type, coordinatorEpoch: 0, timestampMs: 1_000 },
-    ...{ producerId: producerId as ProducerId, producerEpoch: 1 as ProducerEpoch },
+    type,
+    coordinatorEpoch: 0,
+    timestampMs: 1_000,
+    producerId: producerId as ProducerId,
+    producerEpoch: 1 as ProducerEpoch,
   });
 
 describe('isolation.level', () => {

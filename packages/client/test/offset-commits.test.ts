@@ -38,7 +38,10 @@ function betweenGenerations(isClosing: boolean): {
   });
   const identity = { memberId: 'one', generation: 5 };
   const committer = {
-    ...{ identity, isClosing, isMember: true, isInRound: false },
+    identity,
+    isClosing,
+    isMember: true,
+    isInRound: false,
     tenure: () => settings,
     topicId: () => '',
     refused: () => undefined,
@@ -99,11 +102,17 @@ describe('a pending commit of a member that loses its partitions', () => {
       });
     };
     const calls = new CoordinatorCalls({
-      ...{ groupId: 'billing', transport: { anyAddress: () => 'broker:9290', unary }, clock },
-      ...{ random: () => 0.5, requestTimeoutMs: 30_000, retryBackoff: settings.retryBackoff },
+      groupId: 'billing',
+      transport: { anyAddress: () => 'broker:9290', unary },
+      clock,
+      random: () => 0.5,
+      requestTimeoutMs: 30_000,
+      retryBackoff: settings.retryBackoff,
     });
     const committer = {
-      ...{ isClosing: false, isMember: true, isInRound: false },
+      isClosing: false,
+      isMember: true,
+      isInRound: false,
       identity: { memberId: 'one', generation: 5 },
       owned: {} as object | undefined,
       tenure: (): object | undefined => committer.owned,

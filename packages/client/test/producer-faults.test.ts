@@ -312,8 +312,10 @@ describe('producer fault handling', () => {
     fixture.cluster.onProduce = () => 'NOT_ENOUGH_REPLICAS';
     const producer = fixture.producer({
       config: {
-        ...{ 'buffer.memory': 16_384, 'batch.size': 16_384 },
-        ...{ 'max.block.ms': 2 ** 31, 'delivery.timeout.ms': 2 ** 31 - 1 },
+        'buffer.memory': 16_384,
+        'batch.size': 16_384,
+        'max.block.ms': 2 ** 31,
+        'delivery.timeout.ms': 2 ** 31 - 1,
       },
     });
     await producer.partitionsFor('orders');

@@ -43,12 +43,15 @@ class Scene {
       },
     };
     this.fetcher = new ShareFetcher({
-      ...{ settings: queueSettings(config, 'workers'), clock: new TestClock(), random: seededRandom() },
+      settings: queueSettings(config, 'workers'),
+      clock: new TestClock(),
+      random: seededRandom(),
       ...({ metadata, calls, acknowledger } as unknown as Pick<
         Options,
         'metadata' | 'calls' | 'acknowledger'
       >),
-      ...{ deserializers: {} as Options['deserializers'], onNews: () => undefined },
+      deserializers: {} as Options['deserializers'],
+      onNews: () => undefined,
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
       forwardsJobs: false,

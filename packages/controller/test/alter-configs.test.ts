@@ -103,7 +103,9 @@ describe('altering configs', () => {
     cluster.create({ name: 'a' });
     alter(cluster, topic('a'), { 'retention.ms': '1', 'segment.bytes': '2000000' });
     cluster.must({
-      ...{ type: 'alterConfigs', validateOnly: false, replaced: [topic('a')] },
+      type: 'alterConfigs',
+      validateOnly: false,
+      replaced: [topic('a')],
       resources: [{ resource: topic('a'), changes: [{ name: 'retention.ms', value: '2' }] }],
     });
     expect(Object.fromEntries(cluster.image.topicConfigs('a'))).to.deep.equal({ 'retention.ms': '2' });

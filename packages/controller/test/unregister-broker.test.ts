@@ -89,7 +89,8 @@ describe('unregistering a broker', () => {
     cluster.create({ name: 'more', partitionCount: 6, replicationFactor: 3 });
     cluster.register(4);
     expect(cluster.image.broker(4)).to.deep.include({
-      ...{ inControlledShutdown: false, controlledShutdownOffset: -1 },
+      inControlledShutdown: false,
+      controlledShutdownOffset: -1,
     });
   });
 });

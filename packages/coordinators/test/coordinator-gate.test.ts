@@ -21,7 +21,8 @@ describe('CoordinatorGate', () => {
       clock.monotonicMs() - startMs < markersMs ? failure('CONCURRENT_TRANSACTIONS') : { ok: true };
     const topic = { partitions: [{ leader: SELF }] };
     const gate = new CoordinatorGate({
-      ...{ self: SELF, clock },
+      self: SELF,
+      clock,
       requests: {
         call: () => Promise.reject(new Error('the coordinator is on this broker')),
         serve: () => undefined,
@@ -31,8 +32,12 @@ describe('CoordinatorGate', () => {
       coordinator: { ask: () => ({ answer: Promise.resolve(answer()), cancel: () => undefined }) as never },
     });
     const joined = gate.request({
-      ...{ transactionalId: 'copy', producerId: 7 as ProducerId, producerEpoch: 1 as ProducerEpoch },
-      ...{ topic: 'orders', partition: 0 as PartitionIndex, isAdded: true },
+      transactionalId: 'copy',
+      producerId: 7 as ProducerId,
+      producerEpoch: 1 as ProducerEpoch,
+      topic: 'orders',
+      partition: 0 as PartitionIndex,
+      isAdded: true,
     });
     expect(await clock.settle(joined)).to.equal(undefined);
     expect(clock.monotonicMs() - startMs).to.be.within(markersMs, 2 * markersMs);

@@ -186,7 +186,10 @@ export class CounterNode extends ReplicaNode {
 
   protected override beforeStart(): void {
     this.#coordinator = new Coordinator<CounterTypes, CounterPartition>({
-      ...{ self: SELF, clock: this.clock, codecs: {} as Codecs, limits: defaultCoordinatorLimits },
+      self: SELF,
+      clock: this.clock,
+      codecs: {} as Codecs,
+      limits: defaultCoordinatorLimits,
       topic: COUNTERS,
       keyName: 'counter',
       commitTimeout: { ms: COMMIT_TIMEOUT_MS, setting: 'counter.timeout.ms' },

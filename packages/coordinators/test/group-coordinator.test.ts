@@ -97,7 +97,10 @@ describe('group records while an earlier batch is in flight', () => {
     if (!read.ok) throw new Error(read.message);
     return read.parts.flatMap((part) => {
       const valid = validateBatches(part, {
-        ...{ maxBatchBytes: 9e6, maxInflatedBytes: 9e6, codecs: {} as Codecs, origin: 'replica' },
+        maxBatchBytes: 9e6,
+        maxInflatedBytes: 9e6,
+        codecs: {} as Codecs,
+        origin: 'replica',
       });
       if (!valid.ok) throw new Error(valid.message);
       return valid.batches.map(({ lastOffsetDelta, sizeBytes }) => ({

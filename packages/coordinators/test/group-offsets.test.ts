@@ -8,7 +8,9 @@ import { GroupNode, RETENTION_MS, seen } from './group-node.ts';
 
 const groupId = 'g' as GroupId;
 const gone = (partition = 0, topicId?: TopicId) => ({
-  ...{ topic: 'gone', topicId, partition: partition as PartitionIndex },
+  topic: 'gone',
+  topicId,
+  partition: partition as PartitionIndex,
 });
 
 describe('offsets of a recreated topic', () => {
@@ -52,7 +54,10 @@ describe('offsets of a recreated topic', () => {
     await createAgain(false);
     const place = { leaderEpoch: -1, metadata: '' };
     const { answer } = node.groups.ask<'commitOffsets'>({
-      ...{ type: 'commitOffsets', groupId, memberId: NO_MEMBER_ID, instanceId: undefined },
+      type: 'commitOffsets',
+      groupId,
+      memberId: NO_MEMBER_ID,
+      instanceId: undefined,
       generation: NO_GENERATION,
       offsets: [
         { ...gone(0, first), ...place, offset: 101 },
@@ -113,10 +118,16 @@ describe('a group with more offsets than fit in a batch', () => {
     node = await GroupNode.start({ configs: { 'max.message.bytes': '2000' } });
     await node.createTopic('gone', { partitions: COUNT });
     const { answer } = node.groups.ask<'commitOffsets'>({
-      ...{ type: 'commitOffsets', groupId, memberId: NO_MEMBER_ID, instanceId: undefined },
+      type: 'commitOffsets',
+      groupId,
+      memberId: NO_MEMBER_ID,
+      instanceId: undefined,
       generation: NO_GENERATION,
       offsets: Array.from({ length: COUNT }, (_, at) => ({
-        ...{ ...gone(at), offset: at, leaderEpoch: -1, metadata: '' },
+        ...gone(at),
+        offset: at,
+        leaderEpoch: -1,
+        metadata: '',
       })),
     });
     const response = await node.clock.settle(answer);

@@ -25,7 +25,8 @@ async function abort(other: number, released: Failure | undefined): Promise<read
     orders: { id: 'id' },
   };
   const hanging = new HangingTransactions({
-    ...{ self: SELF, clock },
+    self: SELF,
+    clock,
     requests: {
       call: () => Promise.resolve(failure('NETWORK_EXCEPTION')),
       serve: () => undefined,

@@ -22,7 +22,10 @@ class ScheduleNode extends ReplicaNode {
 
   protected override beforeStart(): void {
     this.coordinator = new ScheduleCoordinator({
-      ...{ self: SELF, clock: this.clock, codecs, limits: defaultCoordinatorLimits },
+      self: SELF,
+      clock: this.clock,
+      codecs,
+      limits: defaultCoordinatorLimits,
       commitTimeout: { ms: 5_000, setting: 'offsets.commit.timeout.ms' },
       settings: {
         aheadMs: 0,
@@ -68,11 +71,15 @@ describe('a coordinator of scheduled records', () => {
   /** Schedules a record of 1 MiB at each offset, for partitions of the same topic. */
   const schedule = (partition: number, offsets: readonly number[], dueMs: number) => {
     const destination: Destination = {
-      ...{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' as TopicId, partition: partition as PartitionIndex },
+      topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' as TopicId,
+      partition: partition as PartitionIndex,
     };
     const payload = encodePayload({ key: null, value: new Uint8Array(1_048_576), headers: [] });
     const records = offsets.map((offset) => ({
-      ...{ offset: offset as Offset, isDelay: false, dueMs, payload },
+      offset: offset as Offset,
+      isDelay: false,
+      dueMs,
+      payload,
       source: { offset: offset as Offset, leaderEpoch: 0 as LeaderEpoch },
     }));
     const sentAtMs = node.clock.wallMs();

@@ -128,7 +128,10 @@ describe('sending scheduled records to __schedules', () => {
     const topicId = await node.createTopic('u', { replicas: [1, 2], isr: [1] });
     const changeIsr = (...isr: number[]): void => {
       node.change({
-        ...{ type: 'partitionChange', topicId, partition: 0 as PartitionIndex, leader: undefined },
+        type: 'partitionChange',
+        topicId,
+        partition: 0 as PartitionIndex,
+        leader: undefined,
         isr: isr as BrokerId[],
       });
     };

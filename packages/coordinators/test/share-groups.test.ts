@@ -41,10 +41,22 @@ function beat(node: GroupNode, memberEpoch: number, mayDescribe = (): boolean =>
   const isJoin = memberEpoch === 0;
   const told: { of: string } = { of: 'waiting' };
   const asking = node.groups.ask<'consumerHeartbeat'>({
-    ...{ type: 'consumerHeartbeat', isShare: true, groupId, memberId: 'a' as MemberId, memberEpoch },
-    ...{ instanceId: undefined, clientId: 'c', clientHost: 'h', rack: undefined, pattern: undefined },
-    ...{ rebalanceTimeoutMs: isJoin ? 0 : undefined, topics: isJoin ? ['t'] : undefined },
-    ...{ assignor: undefined, owned: NO_PARTITIONS, maxWaitMs: 5_000, mayDescribe },
+    type: 'consumerHeartbeat',
+    isShare: true,
+    groupId,
+    memberId: 'a' as MemberId,
+    memberEpoch,
+    instanceId: undefined,
+    clientId: 'c',
+    clientHost: 'h',
+    rack: undefined,
+    pattern: undefined,
+    rebalanceTimeoutMs: isJoin ? 0 : undefined,
+    topics: isJoin ? ['t'] : undefined,
+    assignor: undefined,
+    owned: NO_PARTITIONS,
+    maxWaitMs: 5_000,
+    mayDescribe,
   });
   void asking.answer.then((response) => {
     told.of = response.ok ? `${response.memberEpoch}: ${response.assignment?.size ?? '-'}` : response.error;
@@ -150,7 +162,8 @@ describe('a share group starts in a partition', () => {
     Object.defineProperty(clock, 'wallMs', { value: () => NOW });
     const partitions = [{ leader }];
     return new ShareStarts({
-      ...{ self: 1 as BrokerId, clock },
+      self: 1 as BrokerId,
+      clock,
       image: () => ({ topicById: () => ({ partitions }) }) as unknown as MetadataImage,
       replicas: {
         listOffsets: (requests: readonly ListOffsetsPartition[]) => {

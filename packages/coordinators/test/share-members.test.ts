@@ -11,7 +11,9 @@ describe('the check whether a client is a member of its share group', () => {
     let asked = 0;
     const topic = { partitions: [{ leader: SELF }] };
     const members = new ShareMembers({
-      ...{ self: SELF, clock, requests: { call: () => Promise.reject(new Error()), serve: () => undefined } },
+      self: SELF,
+      clock,
+      requests: { call: () => Promise.reject(new Error()), serve: () => undefined },
       image: () => ({ topicByName: (name: string) => (name === OFFSETS_TOPIC ? topic : undefined) }) as never,
       check: () => {
         asked += 1;

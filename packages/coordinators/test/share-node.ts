@@ -33,16 +33,16 @@ export const WRITE_TIMEOUT_MS = 5_000;
 
 export class ShareNode extends ReplicaNode {
   settings: ShareGroupSettings = {
-    ...{
-      lockMs: 30_000,
-      canRenew: true,
-      deliveryLimit: 5,
-      maxLocks: 2_000,
-      maxStoredBatches: 1_000,
-      maxIndexBytes: 1_000_000,
-      maxStateBytes: 100_000_000,
-    },
-    ...{ deadLetterTopic: undefined, retryDelayMs: () => 0, isolationLevel: 'read_uncommitted' },
+    lockMs: 30_000,
+    canRenew: true,
+    deliveryLimit: 5,
+    maxLocks: 2_000,
+    maxStoredBatches: 1_000,
+    maxIndexBytes: 1_000_000,
+    maxStateBytes: 100_000_000,
+    deadLetterTopic: undefined,
+    retryDelayMs: () => 0,
+    isolationLevel: 'read_uncommitted',
     rules: undefined,
     deduplicationWindowMs: 0,
   };
@@ -106,7 +106,8 @@ export class ShareNode extends ReplicaNode {
     producer.usePolicy(this.policy);
     const deadLetters = new DeadLetterWriter({ ...shared, requests, codecs, replicas, producer });
     this.#states = new ShareStates({
-      ...{ ...shared, requests },
+      ...shared,
+      requests,
       ensureTopic: () => {
         const topic = this.image.topicByName(SHARE_STATE_TOPIC);
         return Promise.resolve(topic ?? failure('COORDINATOR_NOT_AVAILABLE'));
@@ -114,12 +115,17 @@ export class ShareNode extends ReplicaNode {
       coordinator: this.#coordinator,
     });
     this.#partitions = new SharePartitions({
-      ...{ ...shared, replicas: this.replicas, states: this.#states, settings: () => this.settings },
+      ...shared,
+      replicas: this.replicas,
+      states: this.#states,
+      settings: () => this.settings,
       permits: new ShareRates({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>
         this.retentionWarnings.push(`${groupId} ${offset}`),
       inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
-      ...{ deadLetters, writeTimeoutMs: WRITE_TIMEOUT_MS, maxWaitingFetches: 100 },
+      deadLetters,
+      writeTimeoutMs: WRITE_TIMEOUT_MS,
+      maxWaitingFetches: 100,
     });
     this.#partitions.follow();
     replicas.floors.add(this.#partitions.retention);
@@ -165,7 +171,9 @@ export class ShareNode extends ReplicaNode {
   /** Another broker leads the consumed partition, or this one again. */
   lead(leader: number): void {
     this.change({
-      ...{ type: 'partitionChange', topicId: this.topicId, partition: 0 as PartitionIndex },
+      type: 'partitionChange',
+      topicId: this.topicId,
+      partition: 0 as PartitionIndex,
       leader: leader as BrokerId,
     });
   }
@@ -182,17 +190,15 @@ export class ShareNode extends ReplicaNode {
     const leader = this.shares.find('g', at('t'));
     if (isFailure(leader)) return { text: leader.error, cancel: () => undefined };
     const fetching = this.shares.fetch({
-      ...{
-        member,
-        maxWaitMs,
-        minBytes,
-        maxRecords,
-        partitions: [leader],
-        maxBytes: 1_000_000,
-        isExact: false,
-        endsFormerLocks,
-        withMarkers: false,
-      },
+      member,
+      maxWaitMs,
+      minBytes,
+      maxRecords,
+      partitions: [leader],
+      maxBytes: 1_000_000,
+      isExact: false,
+      endsFormerLocks,
+      withMarkers: false,
     });
     const taking: Taking = { text: undefined, cancel: () => fetching.cancel() };
     void fetching.answer.then((answer) => {

@@ -276,8 +276,11 @@ describe('the leader of a partition with a share group', () => {
     node.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
     const partition = { topic: 't' as TopicName, topicId: node.topicId, partition: 0 as PartitionIndex };
     const marker = {
-      ...{ producerId: 7 as ProducerId, producerEpoch: 1 as ProducerEpoch, coordinatorEpoch: 0 },
-      ...{ transactionVersion: 2 as const, committed: false },
+      producerId: 7 as ProducerId,
+      producerEpoch: 1 as ProducerEpoch,
+      coordinatorEpoch: 0,
+      transactionVersion: 2 as const,
+      committed: false,
     };
     await node.clock.settle(node.beginTransactional('t', batchOf('aborted', 7)));
     await node.clock.settle(node.replicas.appendMarker(partition, marker, 1_000));

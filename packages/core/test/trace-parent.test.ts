@@ -8,7 +8,9 @@ const SPAN = '00f067aa0ba902b7';
 describe('traceparent', () => {
   it('follows W3C Trace Context and round-trips', () => {
     expect(parseTraceParent(`00-${TRACE}-${SPAN}-01`)).to.deep.equal({
-      ...{ traceId: TRACE, spanId: SPAN, flags: 1 },
+      traceId: TRACE,
+      spanId: SPAN,
+      flags: 1,
     });
     const hex = (length: number): fc.Arbitrary<string> =>
       fc

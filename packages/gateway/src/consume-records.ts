@@ -70,7 +70,11 @@ class ConsumingClient implements StreamHandler {
     const brokerCount = Math.max(1, this.#context.gateway.brokerCount());
     const Member = join.isShared ? ShareGroupMember : ConsumerGroupMember;
     this.#member = new Member({
-      ...{ join, caller, connection, outbox: this.#outbox, credit: new Credit(join.maxRecords) },
+      join,
+      caller,
+      connection,
+      outbox: this.#outbox,
+      credit: new Credit(join.maxRecords),
       fetchBytes: Math.ceil(STREAM_BYTES / 2 / brokerCount),
       onEnd: (error) => void this.#end(error),
       onFatal: (thrown) => this.#stream.fail(thrown),

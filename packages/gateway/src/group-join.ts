@@ -31,7 +31,11 @@ export function groupJoinOf(request: ConsumeJoinOutput): GroupJoin {
     throw new TidemarkError('INVALID_REQUEST', text);
   }
   return {
-    ...{ groupId, member, topics, isShared, skipsExisting },
+    groupId,
+    member,
+    topics,
+    isShared,
+    skipsExisting,
     maxRecords: within('max_unacknowledged', request.maxUnacknowledged, MAX_RECORDS) || DEFAULT_RECORDS,
     processingMs:
       within('processing_timeout_ms', request.processingTimeoutMs, MAX_PROCESSING_MS) ||

@@ -112,7 +112,12 @@ function sizeOf({ keyBytes, valueBytes, headers }: Record): number {
 function encoded({ id, record, deliveryCount }: Waiting): ReceivedRecord {
   const { topic, partition, offset, timestampMs, keyBytes, valueBytes, headers } = record;
   return {
-    ...{ id, topic, partition, offset, timestampMs, deliveryCount },
+    id,
+    topic,
+    partition,
+    offset,
+    timestampMs,
+    deliveryCount,
     ...(keyBytes && { key: keyBytes }),
     ...(valueBytes && { value: valueBytes }),
     headers: headers.map(({ key, value }) => ({ key, ...(value && { value }) })),

@@ -29,7 +29,9 @@ export class ShareGroupMember implements GroupMember {
     const tell = (error: unknown): void => outbox.error(TidemarkError.wrap(error));
     this.#queue = new QueueConsumer({
       ...connection,
-      ...{ groupId, topics, onError: tell },
+      groupId,
+      topics,
+      onError: tell,
       maxProcessingMs: processingMs,
       forwardsJobs: true,
       onLate: (job, error) => outbox.error(error, [this.#jobs.get(job)!]),

@@ -393,7 +393,8 @@ export class GroupShard implements Shard<GroupTypes> {
             isRecreated: false,
           }))
         : partitions.map((place) => ({
-            ...{ topic: place.topic, partition: place.partition },
+            topic: place.topic,
+            partition: place.partition,
             ...offsetAt(offsetKey(place)),
             isRecreated: hasReadPredecessor(committed, place),
           }));

@@ -140,5 +140,9 @@ function parseKey(key: string): { readonly producerId: number; readonly place: s
 }
 
 const tombstone = (groupId: GroupId, producerId: number, place: string): PendingOffsetRecord => ({
-  ...{ type: 'pendingOffset', groupId, producerId, ...parseOffsetKey(place), value: undefined },
+  type: 'pendingOffset',
+  groupId,
+  producerId,
+  ...parseOffsetKey(place),
+  value: undefined,
 });

@@ -59,13 +59,13 @@ class Story {
     this.coordinator.handle(
       {
         ...this.#asked(member),
-        ...{
-          type: 'join',
-          newMemberId: `${name}-${this.#lastId}` as MemberId,
-          clientId: 'c',
-          clientHost: '/h',
-        },
-        ...{ sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, protocolType: 'consumer' },
+        type: 'join',
+        newMemberId: `${name}-${this.#lastId}` as MemberId,
+        clientId: 'c',
+        clientHost: '/h',
+        sessionTimeoutMs: 30_000,
+        rebalanceTimeoutMs: 60_000,
+        protocolType: 'consumer',
         protocols: [{ name: cooperativeStickyAssignor.name, metadata: encodeSubscription(said) }],
         reason: undefined,
       },

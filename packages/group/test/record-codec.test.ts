@@ -111,7 +111,10 @@ describe('records of __consumer_offsets', () => {
       topic: 'orders',
       partition: 3 as PartitionIndex,
       value: {
-        ...{ offset: 258, leaderEpoch: 7, metadata: 'm', commitTimestampMs: 1_700_000_000_000 },
+        offset: 258,
+        leaderEpoch: 7,
+        metadata: 'm',
+        commitTimestampMs: 1_700_000_000_000,
         topicId: topicIdFromBytes(unhex(id)),
       },
     };

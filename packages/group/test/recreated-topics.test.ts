@@ -23,10 +23,15 @@ const [first, second, third] = [1, 2, 3].map((id) => topicIdFromBytes(new Uint8A
 
 /** The group has had members, but has none now. */
 const memberRecord: GroupRecord = {
-  ...{ type: 'group', groupId },
+  type: 'group',
+  groupId,
   value: {
-    ...{ protocolType: 'consumer', generation: 4 as Generation, protocol: undefined, leader: undefined },
-    ...{ stateTimestampMs: 0, members: [] },
+    protocolType: 'consumer',
+    generation: 4 as Generation,
+    protocol: undefined,
+    leader: undefined,
+    stateTimestampMs: 0,
+    members: [],
   },
 };
 
@@ -40,11 +45,19 @@ describe('a group whose topic is deleted', () => {
 
   function commit(topicId: TopicId, offsets: Record<number, number>, rest: object = {}): void {
     const request: CommitOffsetsRequest = {
-      ...{ type: 'commitOffsets', requestId, groupId, generation: NO_GENERATION, memberId: NO_MEMBER_ID },
+      type: 'commitOffsets',
+      requestId,
+      groupId,
+      generation: NO_GENERATION,
+      memberId: NO_MEMBER_ID,
       instanceId: undefined,
       offsets: Object.entries(offsets).map(([partition, offset]) => ({
-        ...{ topic: 't', partition: Number(partition) as PartitionIndex, topicId, offset },
-        ...{ leaderEpoch: -1, metadata: '' },
+        topic: 't',
+        partition: Number(partition) as PartitionIndex,
+        topicId,
+        offset,
+        leaderEpoch: -1,
+        metadata: '',
       })),
       ...rest,
     };
@@ -129,7 +142,10 @@ describe('a group with the new protocol whose topic is deleted', () => {
     story.beat('a', 0);
     const place = { topic: 'orders', partition: 0 as PartitionIndex };
     story.ask({
-      ...{ type: 'commitOffsets', memberId: 'a', instanceId: undefined, generation: 2 },
+      type: 'commitOffsets',
+      memberId: 'a',
+      instanceId: undefined,
+      generation: 2,
       offsets: [{ ...place, topicId: first, offset: 10, leaderEpoch: -1, metadata: '' }],
     });
     const { shard } = story.coordinator;

@@ -26,8 +26,13 @@ class Scene {
     const producer = epoch === undefined ? undefined : { producerId: this.producerId, producerEpoch: epoch };
     this.coordinator.handle(
       {
-        ...{ type: 'commitOffsets', requestId: 1 as RequestId, groupId, producer },
-        ...{ memberId: NO_MEMBER_ID, instanceId: undefined, generation: NO_GENERATION },
+        type: 'commitOffsets',
+        requestId: 1 as RequestId,
+        groupId,
+        producer,
+        memberId: NO_MEMBER_ID,
+        instanceId: undefined,
+        generation: NO_GENERATION,
         offsets: [{ ...orders, offset, leaderEpoch: -1, metadata: '' }],
         ...rest,
       },
@@ -40,13 +45,14 @@ class Scene {
   end(outcome: 'abort' | 'commit', epoch: number, raisesEpoch = true, maxBytes = 10_000): string {
     this.coordinator.handle(
       {
-        ...{
-          type: 'endTransaction',
-          requestId: 1 as RequestId,
-          groupId: '' as GroupId,
-          producerId: this.producerId,
-        },
-        ...{ producerEpoch: epoch, raisesEpoch, commit: outcome === 'commit', maxBytes },
+        type: 'endTransaction',
+        requestId: 1 as RequestId,
+        groupId: '' as GroupId,
+        producerId: this.producerId,
+        producerEpoch: epoch,
+        raisesEpoch,
+        commit: outcome === 'commit',
+        maxBytes,
       },
       0,
     );
@@ -241,8 +247,14 @@ describe('offsets in a transaction', () => {
     for (let step = 0; step < 3; step++) {
       scene.coordinator.handle(
         {
-          ...{ type: 'endTransaction', requestId: 1 as RequestId, groupId: '' as GroupId, producerId: 7 },
-          ...{ producerEpoch: 1, raisesEpoch: true, commit: true, maxBytes: 1 },
+          type: 'endTransaction',
+          requestId: 1 as RequestId,
+          groupId: '' as GroupId,
+          producerId: 7,
+          producerEpoch: 1,
+          raisesEpoch: true,
+          commit: true,
+          maxBytes: 1,
         },
         0,
       );

@@ -174,7 +174,12 @@ export class Transcript {
     switch (command) {
       case 'join':
         return {
-          ...{ type: 'join', requestId, groupId, instanceId, reason, clientHost: '/10.0.0.1' },
+          type: 'join',
+          requestId,
+          groupId,
+          instanceId,
+          reason,
+          clientHost: '/10.0.0.1',
           memberId: (options.get('id') ?? '') as MemberId,
           newMemberId: this.#newId(memberId),
           clientId: memberId,
@@ -213,7 +218,10 @@ export class Transcript {
           .filter(([key]) => key.includes(':'))
           .map(([key, value]) => ({
             ...place(key),
-            ...{ offset: Number(value), leaderEpoch: 1, metadata, topicId: topicId(options) },
+            offset: Number(value),
+            leaderEpoch: 1,
+            metadata,
+            topicId: topicId(options),
           }));
         return { type: 'commitOffsets', requestId, groupId, memberId, instanceId, generation, offsets };
       }

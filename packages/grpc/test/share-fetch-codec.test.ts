@@ -15,18 +15,27 @@ describe('share fetch codec', () => {
       results: [
         { ...answer, acquired, parts: [Buffer.from('ab'), Buffer.from('c')], sizeBytes: 3 },
         {
-          ...{ ...answer, acquired: [], parts: [], sizeBytes: 0, currentLeader },
+          ...answer,
+          acquired: [],
+          parts: [],
+          sizeBytes: 0,
+          currentLeader,
           error: errorDetail('NOT_LEADER_OR_FOLLOWER', 'moved'),
         },
       ],
-      ...{ throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 },
+      throttleMs: 7,
+      lockDurationMs: 30_000,
+      waitedMs: 40,
       rateLimited: true,
     });
     const decoded = responseDeserialize(encoded.toBuffer());
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
     expect(decoded.rateLimited).to.equal(true);
     expect(decoded.results[0]).to.deep.equal({
-      ...{ ...answer, batches: Buffer.from('abc'), error: null, currentLeader: null },
+      ...answer,
+      batches: Buffer.from('abc'),
+      error: null,
+      currentLeader: null,
       acquired: [{ ...acquired[0], start: 'SHARE_START_RULE_ALONE' }],
     });
     expect(decoded.results[1]).to.deep.include({ acquired: [], currentLeader });

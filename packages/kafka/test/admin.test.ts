@@ -30,7 +30,11 @@ describe('the admin requests of the Kafka protocol', () => {
   });
 
   const newTopic = (name: string, rest: object = {}) => ({
-    ...{ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] },
+    name,
+    numPartitions: -1,
+    replicationFactor: -1,
+    assignments: [],
+    configs: [],
     ...rest,
   });
   const create = async (version: number, ...topics: ReturnType<typeof newTopic>[]) =>
@@ -52,7 +56,11 @@ describe('the admin requests of the Kafka protocol', () => {
       expect(plain).to.include({ errorCode: 0, errorMessage: null, numPartitions: 1, replicationFactor: 1 });
       expect(plain!.topicId).to.equal(context.metadata.image.topicByName('plain')!.id);
       expect(plain!.configs!.find(({ name }) => name === 'retention.ms')).to.deep.equal({
-        ...{ name: 'retention.ms', value: '5000', readOnly: false, configSource: 1, isSensitive: false },
+        name: 'retention.ms',
+        value: '5000',
+        readOnly: false,
+        configSource: 1,
+        isSensitive: false,
       });
       expect(assigned).to.include({ errorCode: 0, numPartitions: 2 });
     });
@@ -101,7 +109,9 @@ describe('the admin requests of the Kafka protocol', () => {
   it('describes the configs of topics and of this broker', async () => {
     await create(7, newTopic('set', { configs: [{ name: 'retention.ms', value: '7000' }] }));
     const resource = (resourceType: number, resourceName: string, keys: string[] | null = null) => ({
-      ...{ resourceType, resourceName, configurationKeys: keys },
+      resourceType,
+      resourceName,
+      configurationKeys: keys,
     });
     const { results } = await client.ask(apis.describeConfigs, 4, {
       resources: [
@@ -140,7 +150,9 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('lists the values that a topic config overrides, in order of precedence', async () => {
     const set = (resourceType: number, resourceName: string, name: string, value: string) => ({
-      ...{ resourceType, resourceName, configs: [{ name, configOperation: 0, value }] },
+      resourceType,
+      resourceName,
+      configs: [{ name, configOperation: 0, value }],
     });
     await create(7, newTopic('layered'));
     const resources = [
@@ -168,7 +180,8 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('reports the features of the cluster, and can only confirm their levels', async () => {
     const { supportedFeatures, finalizedFeatures } = await client.ask(apis.apiVersions, 4, {
-      ...{ clientSoftwareName: 'test', clientSoftwareVersion: '1' },
+      clientSoftwareName: 'test',
+      clientSoftwareVersion: '1',
     });
     const name = 'tidemark.metadata.version';
     const transactions = 'transaction.version';
@@ -187,7 +200,10 @@ describe('the admin requests of the Kafka protocol', () => {
       { name: 'share.version', minVersionLevel: 1, maxVersionLevel: 1 },
     ]);
     const change = (feature: string, maxVersionLevel: number) => ({
-      ...{ feature, maxVersionLevel, allowDowngrade: false, upgradeType: 1 },
+      feature,
+      maxVersionLevel,
+      allowDowngrade: false,
+      upgradeType: 1,
     });
     const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 31)];
     const { results } = await client.ask(apis.updateFeatures, 1, { featureUpdates });
@@ -241,7 +257,8 @@ describe('the admin requests of the Kafka protocol', () => {
     const altered = await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     expect(altered.responses.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42]);
     const { results } = await client.ask(apis.describeConfigs, 4, {
-      ...{ includeSynonyms: true, includeDocumentation: false },
+      includeSynonyms: true,
+      includeDocumentation: false,
       resources: [{ resourceType: GROUP, resourceName: 'workers', configurationKeys: null }],
     });
     const found = new Map(results[0]!.configs.map((config) => [config.name, config]));
@@ -277,7 +294,9 @@ describe('the admin requests of the Kafka protocol', () => {
     const ask = async (name: string, count: number, assignments: { brokerIds: number[] }[] | null = null) =>
       (
         await client.ask(apis.createPartitions, 3, {
-          ...{ topics: [{ name, count, assignments }], timeoutMs: 5000, validateOnly: false },
+          topics: [{ name, count, assignments }],
+          timeoutMs: 5000,
+          validateOnly: false,
         })
       ).results[0]!.errorCode;
     expect(await ask('growing', 3, [{ brokerIds: [1] }, { brokerIds: [1] }])).to.equal(0);
@@ -303,8 +322,13 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('creates, describes and deletes ACLs by Kafka’s numbers', async () => {
     const acl = {
-      ...{ resourceType: 2, resourceName: 'orders', resourcePatternType: 4, principal: 'User:ann' },
-      ...{ host: '*', operation: 3, permissionType: 3 },
+      resourceType: 2,
+      resourceName: 'orders',
+      resourcePatternType: 4,
+      principal: 'User:ann',
+      host: '*',
+      operation: 3,
+      permissionType: 3,
     };
     const { results } = await client.ask(apis.createAcls, 3, {
       // A user resource, which Tidemark does not have, and an operation that is only valid in filters.
@@ -313,13 +337,20 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(results.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42, 42]);
     expect(results[1]!.errorMessage).to.equal('"user" is not one of topic, group, cluster, transactional-id');
     const any = {
-      ...{ resourceTypeFilter: 1, resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null },
-      ...{ hostFilter: null, operation: 1, permissionType: 1 },
+      resourceTypeFilter: 1,
+      resourceNameFilter: null,
+      patternTypeFilter: 1,
+      principalFilter: null,
+      hostFilter: null,
+      operation: 1,
+      permissionType: 1,
     };
     const { resources } = await client.ask(apis.describeAcls, 3, any);
     expect(resources).to.deep.equal([
       {
-        ...{ resourceType: 2, resourceName: 'orders', patternType: 4 },
+        resourceType: 2,
+        resourceName: 'orders',
+        patternType: 4,
         acls: [{ principal: 'User:ann', host: '*', operation: 3, permissionType: 3 }],
       },
     ]);
@@ -423,7 +454,9 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(ongoing).to.deep.include({ errorCode: 0, topics: [] });
     const elect = (version: number) =>
       client.ask(apis.electLeaders, version, {
-        ...{ electionType: 0, timeoutMs: 5000, topicPartitions: [{ topic: 'moving', partitions: [0, 7] }] },
+        electionType: 0,
+        timeoutMs: 5000,
+        topicPartitions: [{ topic: 'moving', partitions: [0, 7] }],
       });
     for (const version of [0, 2]) {
       const { replicaElectionResults } = await elect(version);
@@ -452,7 +485,8 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('accepts its own log directory for a replica, and no other one', async () => {
     const dirs = [broker.folder, '/elsewhere'].map((path, at) => ({
-      ...{ path, topics: [{ name: 'stored', partitions: [at] }] },
+      path,
+      topics: [{ name: 'stored', partitions: [at] }],
     }));
     const { results } = await client.ask(apis.alterReplicaLogDirs, 2, { dirs });
     expect(results).to.deep.equal([
@@ -479,8 +513,12 @@ describe('the admin requests of the Kafka protocol', () => {
     const [known, unknown] = (await client.ask(apis.describeProducers, 0, { topics })).topics[0]!.partitions;
     expect(known!.activeProducers).to.deep.equal([
       {
-        ...{ producerId: 7, producerEpoch: 1, lastSequence: 1, lastTimestamp: 5000 },
-        ...{ coordinatorEpoch: -1, currentTxnStartOffset: -1 },
+        producerId: 7,
+        producerEpoch: 1,
+        lastSequence: 1,
+        lastTimestamp: 5000,
+        coordinatorEpoch: -1,
+        currentTxnStartOffset: -1,
       },
     ]);
     expect(unknown!.errorCode).to.equal(3);

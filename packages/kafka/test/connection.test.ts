@@ -20,12 +20,17 @@ describe('a Kafka connection', () => {
     const closed: string[] = [];
     new Connection({
       stream: new SocketStream(socket),
-      ...{ handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
+      handlers,
+      received,
+      caller: ANONYMOUS_CALLER,
+      sasl: undefined,
       context: {
         clock: { monotonicMs: () => 0 },
         metadata: { image: { partitionCount: 0 } },
       } as unknown as BrokerContext,
-      ...{ maxRequestBytes: 1_000_000, turns: new Turns(), fetchSessions: new FetchSessionCache(0) },
+      maxRequestBytes: 1_000_000,
+      turns: new Turns(),
+      fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: () => undefined,
       onMalformed: (cause) => closed.push(cause),

@@ -8,14 +8,27 @@ const MINUTE = 60_000;
 
 describe('the cache of fetch sessions', () => {
   const wanted = (partition: number, fetchOffset = 0): FetchPartitionOutput => ({
-    ...{ topic: '', topicId: 'T', partition, fetchOffset, partitionMaxBytes: 1, positionId: 0 },
+    topic: '',
+    topicId: 'T',
+    partition,
+    fetchOffset,
+    partitionMaxBytes: 1,
+    positionId: 0,
   });
   const partitionsUpTo = (count: number): FetchPartitionOutput[] =>
     Array.from({ length: count }, (_, partition) => wanted(partition));
   const answerOf = ({ topic, topicId, partition }: FetchPartitionOutput): FetchAnswer => ({
-    ...{ topic, topicId, partition, positionId: 0, leaderEpoch: 0, parts: [], sizeBytes: 0 },
+    topic,
+    topicId,
+    partition,
+    positionId: 0,
+    leaderEpoch: 0,
+    parts: [],
+    sizeBytes: 0,
     abortedTransactions: [],
-    ...{ highWatermark: 5, lastStableOffset: 5, logStartOffset: 0 },
+    highWatermark: 5,
+    lastStableOffset: 5,
+    logStartOffset: 0,
   });
   /** Sends a request of a session. `change` is applied to the result of each partition. */
   const poll = (

@@ -21,7 +21,9 @@ const { UNKNOWN_MEMBER_ID, UNKNOWN_TOPIC_ID } = errorTable;
 function assigned(joined: ResponseOf<typeof messages.joinGroup>['members']): Record<string, number[]> {
   const members = assignorMembers(
     joined.map(({ memberId, metadata }) => ({
-      ...{ memberId: memberId as MemberId, instanceId: undefined, metadata: metadata },
+      memberId: memberId as MemberId,
+      instanceId: undefined,
+      metadata: metadata,
     })),
   );
   if (!members.ok) throw new Error(members.message);
@@ -58,7 +60,9 @@ describe('consumer groups over the Kafka protocol', () => {
       const groupId = `pair-${level}`;
       const [one, two] = [await member(level, groupId), await member(level, groupId)];
       const found = await one.ask(messages.findCoordinator, {
-        ...{ key: groupId, keyType: 0, coordinatorKeys: [groupId] },
+        key: groupId,
+        keyType: 0,
+        coordinatorKeys: [groupId],
       });
       const coordinator = level < 4 ? found : found.coordinators![0];
       expect(coordinator).to.include({ errorCode: 0, nodeId: 1, host: '127.0.0.1', port: broker.port });
@@ -102,12 +106,18 @@ describe('consumer groups over the Kafka protocol', () => {
       await one.sync({ [one.memberId]: [0, 1, 2, 3] });
       const commit = async (generationId: number, ...partitions: number[]): Promise<readonly number[]> => {
         const { topics } = await one.ask(messages.offsetCommit, {
-          ...{ groupId, memberId: one.memberId, generationIdOrMemberEpoch: generationId, retentionTimeMs: 1 },
+          groupId,
+          memberId: one.memberId,
+          generationIdOrMemberEpoch: generationId,
+          retentionTimeMs: 1,
           topics: [
             {
-              ...{ name: 'orders', topicId },
+              name: 'orders',
+              topicId,
               partitions: partitions.map((partitionIndex) => ({
-                ...{ partitionIndex, committedOffset: 10 + partitionIndex, committedLeaderEpoch: 0 },
+                partitionIndex,
+                committedOffset: 10 + partitionIndex,
+                committedLeaderEpoch: 0,
                 committedMetadata: partitionIndex === 0 ? 'note' : null,
               })),
             },
@@ -124,7 +134,9 @@ describe('consumer groups over the Kafka protocol', () => {
       const fetch = async (partitionIndexes: readonly number[] | null) => {
         const topics = partitionIndexes && [{ name: 'orders', topicId, partitionIndexes }];
         const fetched = await one.ask(messages.offsetFetch, {
-          ...{ groupId, topics, requireStable: true },
+          groupId,
+          topics,
+          requireStable: true,
           groups: [{ groupId, memberId: null, memberEpoch: -1, topics }],
         });
         const group = level < 8 ? fetched : fetched.groups[0]!;
@@ -170,8 +182,10 @@ describe('consumer groups over the Kafka protocol', () => {
         return groups.find((group) => group.groupId === groupId);
       };
       expect(await list([], [])).to.deep.equal({
-        ...{ groupId, protocolType: 'consumer' },
-        ...{ groupState: level < 4 ? '' : 'Stable', groupType: level < 5 ? '' : 'classic' },
+        groupId,
+        protocolType: 'consumer',
+        groupState: level < 4 ? '' : 'Stable',
+        groupType: level < 5 ? '' : 'classic',
       });
       if (level >= 4) expect(await list(['Empty', 'Reconciling'], [])).to.equal(undefined);
       if (level >= 5) expect(await list(['stable'], ['consumer'])).to.equal(undefined);
@@ -186,7 +200,8 @@ describe('consumer groups over the Kafka protocol', () => {
         clientHost: '/127.0.0.1',
       });
       expect(described.groups[1]).to.include({
-        ...{ groupState: 'Dead', errorCode: level < 6 ? 0 : GROUP_ID_NOT_FOUND.code },
+        groupState: 'Dead',
+        errorCode: level < 6 ? 0 : GROUP_ID_NOT_FOUND.code,
       });
 
       const deletion = async () => {
@@ -221,13 +236,18 @@ describe('consumer groups over the Kafka protocol', () => {
     for (const offset of [-2, -1]) {
       for (;;) {
         const { topics } = await one.ask(messages.offsetCommit, {
-          ...{ groupId: 'reset', memberId: '', generationIdOrMemberEpoch: -1 },
+          groupId: 'reset',
+          memberId: '',
+          generationIdOrMemberEpoch: -1,
           topics: [
             {
-              ...{ name: 'orders', topicId: '' },
+              name: 'orders',
+              topicId: '',
               partitions: [
                 {
-                  ...{ partitionIndex: 0, committedOffset: offset, committedLeaderEpoch: -1 },
+                  partitionIndex: 0,
+                  committedOffset: offset,
+                  committedLeaderEpoch: -1,
                   committedMetadata: null,
                 },
               ],
@@ -276,7 +296,9 @@ describe('consumer groups over the Kafka protocol', () => {
     const { memberId, generationId } = one;
     const offset = { committedOffset: 7, committedLeaderEpoch: -1, committedMetadata: null };
     const { topics } = await one.ask(messages.offsetCommit, {
-      ...{ groupId: 'again', memberId, generationIdOrMemberEpoch: generationId },
+      groupId: 'again',
+      memberId,
+      generationIdOrMemberEpoch: generationId,
       topics: [{ name: 'again', topicId: '', partitions: [{ partitionIndex: 0, ...offset }] }],
     });
     expect(topics[0]!.partitions[0]!.errorCode).to.equal(0);
@@ -299,7 +321,9 @@ describe('consumer groups over the Kafka protocol', () => {
     const client = await connect();
     for (const level of [1, 6]) {
       const found = await client.ask(messages.findCoordinator, level, {
-        ...{ key: 'mover', keyType: 2, coordinatorKeys: ['mover'] },
+        key: 'mover',
+        keyType: 2,
+        coordinatorKeys: ['mover'],
       });
       const answer = level < 4 ? found : found.coordinators![0]!;
       expect(answer).to.include({ errorCode: INVALID_REQUEST.code, nodeId: -1 });
@@ -318,8 +342,14 @@ describe('consumer groups over the Kafka protocol', () => {
       const joining = { subscribedTopicNames: ['orders'], rebalanceTimeoutMs: 60_000, topicPartitions: [] };
       for (;;) {
         const answer = await client.ask(messages.consumerGroupHeartbeat, 1, {
-          ...{ groupId, memberEpoch, instanceId: null, rackId: null, rebalanceTimeoutMs: -1 },
-          ...{ subscribedTopicNames: null, serverAssignor: null, topicPartitions: null },
+          groupId,
+          memberEpoch,
+          instanceId: null,
+          rackId: null,
+          rebalanceTimeoutMs: -1,
+          subscribedTopicNames: null,
+          serverAssignor: null,
+          topicPartitions: null,
           ...(memberEpoch === 0 ? joining : {}),
           ...fields,
         });
@@ -366,7 +396,8 @@ describe('consumer groups over the Kafka protocol', () => {
       const classic = await one.ask(messages.describeGroups, 6, { groups: ['new'] });
       expect(classic.groups[0]!.errorCode).to.equal(GROUP_ID_NOT_FOUND.code);
       const { groups: listed } = await one.ask(messages.listGroups, 5, {
-        ...{ statesFilter: [], typesFilter: ['consumer'] },
+        statesFilter: [],
+        typesFilter: ['consumer'],
       });
       expect(listed).to.deep.equal([
         { groupId: 'new', protocolType: 'consumer', groupState: 'Stable', groupType: 'consumer' },
@@ -393,7 +424,9 @@ describe('consumer groups over the Kafka protocol', () => {
       const { memberEpoch } = await beat(client, 'strict', 0, { memberId: 'a' });
       const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
       const { topics } = await client.ask(messages.offsetCommit, 8, {
-        ...{ groupId: 'strict', memberId: 'a', generationIdOrMemberEpoch: memberEpoch },
+        groupId: 'strict',
+        memberId: 'a',
+        generationIdOrMemberEpoch: memberEpoch,
         topics: [{ name: 'orders', topicId, partitions: [{ ...partition, committedMetadata: null }] }],
       });
       expect(topics[0]!.partitions[0]!.errorCode).to.equal(errorTable.UNSUPPORTED_VERSION.code);
@@ -417,7 +450,9 @@ describe('consumer groups over the Kafka protocol', () => {
       const commit = async (epoch: number) => {
         const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
         const { topics } = await client.ask(messages.offsetCommit, 10, {
-          ...{ groupId: 'busy', memberId: 'a', generationIdOrMemberEpoch: epoch },
+          groupId: 'busy',
+          memberId: 'a',
+          generationIdOrMemberEpoch: epoch,
           topics: [{ name: '', topicId, partitions: [{ ...partition, committedMetadata: null }] }],
         });
         return topics[0]!.partitions[0]!.errorCode;
@@ -505,7 +540,9 @@ describe('consumer groups over the Kafka protocol', () => {
           { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: null },
         ];
         const { topics } = await askAt(client, level, messages.offsetCommit, {
-          ...{ groupId, memberId: '', generationIdOrMemberEpoch },
+          groupId,
+          memberId: '',
+          generationIdOrMemberEpoch,
           topics: [{ name: 'orders', topicId, partitions }],
         });
         return topics[0]!.partitions[0]!.errorCode;
@@ -553,7 +590,8 @@ describe('consumer groups over the Kafka protocol', () => {
       const one = await member(9, groupId);
       const consumer = new Consumer({
         brokers: [`127.0.0.1:${broker.port}`],
-        ...{ groupId, valueDeserializer: stringDeserializer },
+        groupId,
+        valueDeserializer: stringDeserializer,
         config: { 'auto.offset.reset': 'earliest', 'heartbeat.interval.ms': 100 },
       });
       consumer.subscribe(['orders']);

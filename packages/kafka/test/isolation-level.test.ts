@@ -7,14 +7,23 @@ import type { KafkaCall } from '../src/server/handler.ts';
 
 describe('the isolation level of a Fetch request', () => {
   const result: FetchAnswer = {
-    ...{ topic: 'orders', topicId: '', partition: 0, positionId: 0, leaderEpoch: 0, parts: [], sizeBytes: 0 },
-    ...{ highWatermark: 9, lastStableOffset: 5, logStartOffset: 0 },
+    topic: 'orders',
+    topicId: '',
+    partition: 0,
+    positionId: 0,
+    leaderEpoch: 0,
+    parts: [],
+    sizeBytes: 0,
+    highWatermark: 9,
+    lastStableOffset: 5,
+    logStartOffset: 0,
     abortedTransactions: [{ producerId: 7, firstOffset: 2 }],
   };
   const fetched = async (isolationLevel: number, answer = result) => {
     let asked: FetchRequestOutput | undefined;
     const call = {
-      ...{ version: 12, fetchSessions: new FetchSessionCache(0) },
+      version: 12,
+      fetchSessions: new FetchSessionCache(0),
       context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
       run: (_: unknown, request: FetchRequestOutput) => {
         asked = request;
@@ -23,8 +32,14 @@ describe('the isolation level of a Fetch request', () => {
     } as unknown as KafkaCall;
     const partition = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1 };
     const response = await fetchHandler.handle(call, {
-      ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1, sessionId: 0, sessionEpoch: -1, isolationLevel },
-      ...{ topics: [{ topic: 'orders', topicId: '', partitions: [partition] }], forgottenTopicsData: [] },
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes: 1,
+      sessionId: 0,
+      sessionEpoch: -1,
+      isolationLevel,
+      topics: [{ topic: 'orders', topicId: '', partitions: [partition] }],
+      forgottenTopicsData: [],
     });
     const { responses } = response as { responses: { partitions: Record<string, unknown>[] }[] };
     const { lastStableOffset, abortedTransactions } = responses[0]!.partitions[0]!;
@@ -33,12 +48,14 @@ describe('the isolation level of a Fetch request', () => {
 
   it('selects a list of aborted transactions, possibly empty, or null for uncommitted data', async () => {
     expect(await fetched(1)).to.deep.equal({
-      ...{ level: 'ISOLATION_LEVEL_READ_COMMITTED', lastStableOffset: 5 },
+      level: 'ISOLATION_LEVEL_READ_COMMITTED',
+      lastStableOffset: 5,
       abortedTransactions: [{ producerId: 7, firstOffset: 2 }],
     });
     expect((await fetched(1, { ...result, abortedTransactions: [] })).abortedTransactions).to.deep.equal([]);
     expect(await fetched(0)).to.deep.equal({
-      ...{ level: 'ISOLATION_LEVEL_READ_UNCOMMITTED', lastStableOffset: 5 },
+      level: 'ISOLATION_LEVEL_READ_UNCOMMITTED',
+      lastStableOffset: 5,
       abortedTransactions: null,
     });
   });

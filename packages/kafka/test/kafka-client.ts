@@ -76,8 +76,14 @@ export class KafkaClient {
     };
     new Connection({
       stream: new SocketStream(accepted),
-      ...{ context, handlers, caller, maxRequestBytes: MAX_BYTES, sasl: undefined },
-      ...{ onDenied: () => undefined, onMalformed: onFailure, onFatal: onFailure },
+      context,
+      handlers,
+      caller,
+      maxRequestBytes: MAX_BYTES,
+      sasl: undefined,
+      onDenied: () => undefined,
+      onMalformed: onFailure,
+      onFatal: onFailure,
       received: new ReceiveMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),

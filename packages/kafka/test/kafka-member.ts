@@ -59,7 +59,11 @@ export class KafkaMember {
   ): Promise<ResponseOf<typeof messages.joinGroup>> {
     const { groupId, memberId, groupInstanceId } = this;
     return this.ask(messages.joinGroup, {
-      ...{ groupId, memberId, groupInstanceId, sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 },
+      groupId,
+      memberId,
+      groupInstanceId,
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 10_000,
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: subscriptionTo('orders') }],
       ...rest,
@@ -84,14 +88,12 @@ export class KafkaMember {
   ): Promise<readonly number[] | string> {
     const { groupId, memberId, groupInstanceId, generationId } = this;
     const synced = await this.ask(messages.syncGroup, {
-      ...{
-        groupId,
-        memberId,
-        groupInstanceId,
-        generationId,
-        protocolType: 'consumer',
-        protocolName: 'range',
-      },
+      groupId,
+      memberId,
+      groupInstanceId,
+      generationId,
+      protocolType: 'consumer',
+      protocolName: 'range',
       assignments: Object.entries(partitions).map(([id, indexes]) => ({
         memberId: id,
         assignment: assignmentOf('orders', ...indexes),
@@ -120,7 +122,9 @@ export class KafkaMember {
   async leave(): Promise<readonly number[]> {
     const { groupId, memberId, groupInstanceId } = this;
     const left = await this.ask(messages.leaveGroup, {
-      ...{ groupId, memberId, members: [{ memberId, groupInstanceId, reason: 'done' }] },
+      groupId,
+      memberId,
+      members: [{ memberId, groupInstanceId, reason: 'done' }],
     });
     return [left.errorCode, ...left.members.map(({ errorCode }) => errorCode)];
   }

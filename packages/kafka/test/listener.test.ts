@@ -42,20 +42,37 @@ describe('the Kafka listener', () => {
 
   const produceTo = (client: RawClient, records: Uint8Array, acks = -1) =>
     client.send(produce, 9, {
-      ...{ acks, timeoutMs: 10_000, transactionalId: null },
+      acks,
+      timeoutMs: 10_000,
+      transactionalId: null,
       topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records }] }],
     });
   const fetchFrom = (client: RawClient, fetchOffset: number, rest: object = {}) =>
     client.call(fetch, 12, {
-      ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1, sessionEpoch: -1, replicaId: -1, clusterId: null },
-      ...{ isolationLevel: 0, sessionId: 0, forgottenTopicsData: [], rackId: '' },
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes: 1,
+      sessionEpoch: -1,
+      replicaId: -1,
+      clusterId: null,
+      isolationLevel: 0,
+      sessionId: 0,
+      forgottenTopicsData: [],
+      rackId: '',
       topics: [
         {
-          ...{ topic: 'orders', topicId: '' },
+          topic: 'orders',
+          topicId: '',
           partitions: [
             {
-              ...{ partition: 0, currentLeaderEpoch: -1, fetchOffset, partitionMaxBytes: 1 },
-              ...{ lastFetchedEpoch: -1, logStartOffset: -1, replicaDirectoryId: '', highWatermark: 0 },
+              partition: 0,
+              currentLeaderEpoch: -1,
+              fetchOffset,
+              partitionMaxBytes: 1,
+              lastFetchedEpoch: -1,
+              logStartOffset: -1,
+              replicaDirectoryId: '',
+              highWatermark: 0,
             },
           ],
         },
@@ -162,8 +179,14 @@ describe('the Kafka listener', () => {
     const served = new Set<number>();
     for (let turn = 0; turn < 10; turn++) {
       const partitions = [turn % 2, (turn + 1) % 2].map((partition) => ({
-        ...{ partition, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1 },
-        ...{ lastFetchedEpoch: -1, logStartOffset: -1, replicaDirectoryId: '', highWatermark: 0 },
+        partition,
+        currentLeaderEpoch: -1,
+        fetchOffset: 0,
+        partitionMaxBytes: 1,
+        lastFetchedEpoch: -1,
+        logStartOffset: -1,
+        replicaDirectoryId: '',
+        highWatermark: 0,
       }));
       const topics = [{ topic: 'rotated', topicId: '', partitions }];
       const { responses } = await fetchFrom(client, 0, { topics });
@@ -194,14 +217,29 @@ describe('the Kafka listener', () => {
     const { topics } = await client.call(metadata, 12, { topics: [{ topicId: '', name: 'quiet' }] });
     const { topicId } = topics[0]!;
     const partition = (index: number) => ({
-      ...{ partition: index, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1000 },
-      ...{ lastFetchedEpoch: -1, logStartOffset: -1, replicaDirectoryId: '', highWatermark: 0 },
+      partition: index,
+      currentLeaderEpoch: -1,
+      fetchOffset: 0,
+      partitionMaxBytes: 1000,
+      lastFetchedEpoch: -1,
+      logStartOffset: -1,
+      replicaDirectoryId: '',
+      highWatermark: 0,
     });
     const poll = async (sessionId: number, sessionEpoch: number, rest: object) => {
       const answer = await client.call(fetch, 17, {
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1000, clusterId: null, isolationLevel: 0, rackId: '' },
-        ...{ replicaState: { replicaId: -1, replicaEpoch: -1 }, sessionId, sessionEpoch },
-        ...{ topics: [], forgottenTopicsData: [], ...rest },
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1000,
+        clusterId: null,
+        isolationLevel: 0,
+        rackId: '',
+        replicaState: { replicaId: -1, replicaEpoch: -1 },
+        sessionId,
+        sessionEpoch,
+        topics: [],
+        forgottenTopicsData: [],
+        ...rest,
       });
       const news = answer.responses.map((each) => [
         each.topicId,
@@ -232,7 +270,8 @@ describe('the Kafka listener', () => {
     const client = await connected();
     const offsetAt = async (timestamp: number) => {
       const { topics } = await client.call(listOffsets, 4, {
-        ...{ replicaId: -1, isolationLevel: 0 },
+        replicaId: -1,
+        isolationLevel: 0,
         topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }] }],
       });
       return topics[0]!.partitions[0]!;

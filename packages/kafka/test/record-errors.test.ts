@@ -15,7 +15,9 @@ const place = { topic: 'orders', topicId: '', partition: 0 };
 
 const callWith = (response: object): KafkaCall =>
   ({
-    ...{ context, version: 12, fetchSessions: new FetchSessionCache(0) },
+    context,
+    version: 12,
+    fetchSessions: new FetchSessionCache(0),
     run: () => Promise.resolve(response),
   }) as unknown as KafkaCall;
 
@@ -23,14 +25,26 @@ describe('errors of requests for records', () => {
   it('let consumers look for the leader while there is none', async () => {
     const codeFor = async (name: ErrorName, version = 12): Promise<number> => {
       const result: FetchAnswer = {
-        ...{ ...place, error: errorDetail(name, ''), highWatermark: -1, lastStableOffset: -1 },
-        ...{ logStartOffset: -1, leaderEpoch: -1, parts: [], sizeBytes: 0, positionId: 0 },
+        ...place,
+        error: errorDetail(name, ''),
+        highWatermark: -1,
+        lastStableOffset: -1,
+        logStartOffset: -1,
+        leaderEpoch: -1,
+        parts: [],
+        sizeBytes: 0,
+        positionId: 0,
         abortedTransactions: [],
       };
       const partition = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1 };
       const request = {
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1, sessionId: 0, sessionEpoch: -1 },
-        ...{ topics: [{ topic: 'orders', topicId: '', partitions: [partition] }], forgottenTopicsData: [] },
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1,
+        sessionId: 0,
+        sessionEpoch: -1,
+        topics: [{ topic: 'orders', topicId: '', partitions: [partition] }],
+        forgottenTopicsData: [],
       };
       const response = await fetchHandler.handle(
         { ...callWith({ results: [result], throttleMs: 0 }), version },
@@ -50,14 +64,15 @@ describe('errors of requests for records', () => {
   it('let producers repeat records that a busy broker has not taken', () => {
     const codeFor = (name: ErrorName, version = 9): number => {
       const result: ProduceAnswer = {
-        ...{
-          ...place,
-          error: errorDetail(name, ''),
-          baseOffset: -1,
-          logAppendTimeMs: -1,
-          logStartOffset: -1,
-        },
-        ...{ leaderEpoch: -1, inSyncReplicas: [], onDisk: false, duplicate: false },
+        ...place,
+        error: errorDetail(name, ''),
+        baseOffset: -1,
+        logAppendTimeMs: -1,
+        logStartOffset: -1,
+        leaderEpoch: -1,
+        inSyncReplicas: [],
+        onDisk: false,
+        duplicate: false,
       };
       const { responses } = produceResponse(context, { results: [result], throttleMs: 0 }, version);
       return responses[0]!.partitionResponses[0]!.errorCode;

@@ -20,7 +20,9 @@ import { encoded, framed } from './raw-client.ts';
 
 const produceOf = (value: string): Buffer =>
   encoded(produce, 9, {
-    ...{ acks: -1, timeoutMs: 10_000, transactionalId: null },
+    acks: -1,
+    timeoutMs: 10_000,
+    transactionalId: null,
     topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records: batchOf([value]) }] }],
   });
 
@@ -44,12 +46,26 @@ describe('the memory of waiting Kafka requests', () => {
     const answered = new Promise<readonly OutgoingMessage[]>((resolve) => (write = resolve));
     const connection = new Connection({
       stream: {
-        ...{ write, onClose: ignore, pause: ignore, resume: ignore, end: ignore, destroy: ignore },
+        write,
+        onClose: ignore,
+        pause: ignore,
+        resume: ignore,
+        end: ignore,
+        destroy: ignore,
         onData: (listener) => (receive = listener),
       },
-      ...{ context, handlers, received, caller: ANONYMOUS_CALLER, sasl: undefined },
-      ...{ maxRequestBytes: 2_000_000, turns: new Turns(), fetchSessions: new FetchSessionCache(0) },
-      ...{ shareSessions: new ShareSessionCache(), onDenied: ignore, onMalformed: fail, onFatal: fail },
+      context,
+      handlers,
+      received,
+      caller: ANONYMOUS_CALLER,
+      sasl: undefined,
+      maxRequestBytes: 2_000_000,
+      turns: new Turns(),
+      fetchSessions: new FetchSessionCache(0),
+      shareSessions: new ShareSessionCache(),
+      onDenied: ignore,
+      onMalformed: fail,
+      onFatal: fail,
     });
     return { connection, received, receive, answered };
   }

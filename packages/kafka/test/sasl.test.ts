@@ -123,7 +123,11 @@ describe('SASL on a Kafka listener', () => {
       const authBytes = bearer(await tokenOf('ann'));
       const sent = [
         client.send(fetch, 4, {
-          ...{ replicaId: -1, maxWaitMs: 20, minBytes: 1, maxBytes: 1, isolationLevel: 0 },
+          replicaId: -1,
+          maxWaitMs: 20,
+          minBytes: 1,
+          maxBytes: 1,
+          isolationLevel: 0,
           topics: [{ topic: 'orders', partitions: [partition] }],
         } as never),
         client.send(saslHandshake, 1, { mechanism: 'OAUTHBEARER' }),
@@ -142,7 +146,8 @@ describe('SASL on a Kafka listener', () => {
     it('accepts the tokens of kafkajs', async () => {
       const oauthBearerProvider = async () => ({ value: await tokenOf('ann') });
       const admin = new Kafka({
-        ...{ brokers: [`127.0.0.1:${secured.port('KAFKA')}`], logLevel: logLevel.NOTHING },
+        brokers: [`127.0.0.1:${secured.port('KAFKA')}`],
+        logLevel: logLevel.NOTHING,
         sasl: { mechanism: 'oauthbearer', oauthBearerProvider },
       }).admin();
       await admin.connect();

@@ -14,7 +14,9 @@ type AcknowledgementBatch = RequestOf<
 export type Acknowledged = readonly [first: number, last: number, ...types: number[]];
 
 const batchOf = ([firstOffset, lastOffset, ...acknowledgeTypes]: Acknowledged): AcknowledgementBatch => ({
-  ...{ firstOffset, lastOffset, acknowledgeTypes },
+  firstOffset,
+  lastOffset,
+  acknowledgeTypes,
 });
 
 export class ShareClient {
@@ -39,7 +41,11 @@ export class ShareClient {
     const isNamed = this.epoch === 0 || acknowledgements.length > 0;
     const fetched = await this.client.ask(messages.shareFetch, 2, {
       ...this.#member,
-      ...{ shareSessionEpoch: this.epoch, maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000, maxRecords: 500 },
+      shareSessionEpoch: this.epoch,
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      maxRecords: 500,
       topics: isNamed ? [{ topicId: this.#topicId, partitions: [partition] }] : [],
       ...rest,
     });
@@ -59,7 +65,8 @@ export class ShareClient {
   async acknowledge(...acknowledgements: readonly Acknowledged[]): Promise<string> {
     const partition = { partitionIndex: 0, acknowledgementBatches: acknowledgements.map(batchOf) };
     const { errorCode, responses } = await this.client.ask(messages.shareAcknowledge, 2, {
-      ...{ ...this.#member, shareSessionEpoch: this.epoch },
+      ...this.#member,
+      shareSessionEpoch: this.epoch,
       topics: acknowledgements.length === 0 ? [] : [{ topicId: this.#topicId, partitions: [partition] }],
     });
     if (errorCode !== 0) return errorName(errorCode);

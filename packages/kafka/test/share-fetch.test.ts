@@ -56,7 +56,11 @@ describe('share groups over the Kafka protocol', () => {
 
   const initialize = (groupId: string, startOffset = 0, stateEpoch = 1): Promise<unknown> =>
     context.shareStates.initialize({
-      ...{ groupId, topicId, partition: 0 as PartitionIndex, startOffset, stateEpoch },
+      groupId,
+      topicId,
+      partition: 0 as PartitionIndex,
+      startOffset,
+      stateEpoch,
     });
 
   const produce = (count: number): Promise<unknown> =>

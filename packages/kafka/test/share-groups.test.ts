@@ -38,8 +38,12 @@ describe('share groups over the Kafka protocol', () => {
   const beat = async (client: KafkaClient, memberId: string, memberEpoch: number, fields: Beat = {}) => {
     for (;;) {
       const answer = await client.ask(messages.shareGroupHeartbeat, 1, {
-        ...{ groupId: 'workers', memberId, memberEpoch, rackId: null },
-        ...{ subscribedTopicNames: memberEpoch === 0 ? ['orders'] : null, ...fields },
+        groupId: 'workers',
+        memberId,
+        memberEpoch,
+        rackId: null,
+        subscribedTopicNames: memberEpoch === 0 ? ['orders'] : null,
+        ...fields,
       });
       if (!isLoading(answer.errorCode)) return answer;
     }
@@ -59,7 +63,8 @@ describe('share groups over the Kafka protocol', () => {
     expect(groups[0]!.members.map(({ memberId }) => memberId)).to.have.members(['a', 'b', 'c']);
     expect(groups[0]!.members[0]!.assignment.topicPartitions[0]).to.include({ topicName: 'orders' });
     const { groups: listed } = await one.ask(messages.listGroups, 5, {
-      ...{ statesFilter: [], typesFilter: ['share'] },
+      statesFilter: [],
+      typesFilter: ['share'],
     });
     const state = { groupState: 'Stable', groupType: 'share' };
     expect(listed).to.deep.equal([{ groupId: 'workers', protocolType: 'share', ...state }]);

@@ -62,7 +62,11 @@ describe('the cache of share sessions', () => {
     const connection = {};
     for (const index of many) {
       const begun = cache.fetch(connection, {
-        ...{ ...member, memberId: `m${index}`, epoch: 0, added: [], forgotten: [] },
+        ...member,
+        memberId: `m${index}`,
+        epoch: 0,
+        added: [],
+        forgotten: [],
       });
       if (index === 10_000) expect(begun).equal('SHARE_SESSION_LIMIT_REACHED');
     }

@@ -31,14 +31,17 @@ export class TransactionalProducer {
   async init(): Promise<void> {
     for (;;) {
       const found = await this.#client.ask(messages.findCoordinator, 6, {
-        ...{ keyType: 1, coordinatorKeys: [this.transactionalId] },
+        keyType: 1,
+        coordinatorKeys: [this.transactionalId],
       });
       const code = found.coordinators![0]!.errorCode;
       const { errorCode, producerId, producerEpoch } =
         code === 0
           ? await this.#client.ask(messages.initProducerId, 5, {
-              ...{ transactionalId: this.transactionalId, transactionTimeoutMs: 60_000 },
-              ...{ producerId: -1, producerEpoch: -1 },
+              transactionalId: this.transactionalId,
+              transactionTimeoutMs: 60_000,
+              producerId: -1,
+              producerEpoch: -1,
             })
           : { errorCode: code, producerId: -1, producerEpoch: -1 };
       if (errorCode === 0) {
@@ -62,7 +65,9 @@ export class TransactionalProducer {
       builder.build({ producerId, producerEpoch, baseSequence, isTransactional: true }),
     );
     const { responses } = await this.#client.ask(messages.produce, this.#versions.produce, {
-      ...{ transactionalId, acks: -1, timeoutMs: 10_000 },
+      transactionalId,
+      acks: -1,
+      timeoutMs: 10_000,
       topicData: [{ name: topic, topicId: '', partitionData: [{ index: partition, records }] }],
     });
     const { errorCode } = responses[0]!.partitionResponses[0]!;
@@ -94,7 +99,11 @@ export class TransactionalProducer {
   async commitOffset(groupId: string, topic: string, committedOffset: number): Promise<string> {
     const offset = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' };
     const { topics } = await this.#client.ask(messages.txnOffsetCommit, this.#versions.offsets, {
-      ...{ ...this.#self, groupId, generationId: -1, memberId: '', groupInstanceId: null },
+      ...this.#self,
+      groupId,
+      generationId: -1,
+      memberId: '',
+      groupInstanceId: null,
       topics: [{ name: topic, partitions: [offset] }],
     });
     return named(topics[0]!.partitions[0]!.errorCode);
@@ -103,7 +112,8 @@ export class TransactionalProducer {
   async end(outcome: 'abort' | 'commit'): Promise<string> {
     const version = this.#versions.end;
     const ended = await this.#client.ask(messages.endTxn, version, {
-      ...{ ...this.#self, committed: outcome === 'commit' },
+      ...this.#self,
+      committed: outcome === 'commit',
     });
     if (ended.errorCode === 0 && version >= 5) {
       this.producerId = ended.producerId!;

@@ -38,10 +38,16 @@ describe('transactions over the Kafka protocol', () => {
   /** The values that a consumer with read_committed gets. Waits until at least `count` arrive. */
   const committed = async (topic: string, count: number): Promise<readonly string[]> => {
     for (;;) {
-      const partition = { ...{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 } };
+      const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 };
       const { responses } = await client.ask(messages.fetch, 12, {
-        ...{ maxWaitMs: 100, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 1 },
-        ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+        maxWaitMs: 100,
+        minBytes: 1,
+        maxBytes: 1_000_000,
+        isolationLevel: 1,
+        sessionId: 0,
+        sessionEpoch: -1,
+        forgottenTopicsData: [],
+        rackId: '',
         topics: [{ topic, topicId: '', partitions: [{ ...partition, currentLeaderEpoch: -1 }] }] as never,
       });
       const { records, abortedTransactions } = responses[0]!.partitions[0]!;
@@ -56,7 +62,8 @@ describe('transactions over the Kafka protocol', () => {
     requireStable: boolean,
   ): Promise<number | string> => {
     const fetched = await client.ask(messages.offsetFetch, 9, {
-      ...{ requireStable, groups: [{ groupId, topics: [{ name: topic, partitionIndexes: [0] }] }] as never },
+      requireStable,
+      groups: [{ groupId, topics: [{ name: topic, partitionIndexes: [0] }] }] as never,
     });
     const { errorCode, committedOffset } = fetched.groups[0]!.topics[0]!.partitions[0]!;
     return errorCode === 0 ? committedOffset : errorName(errorCode);
@@ -66,7 +73,8 @@ describe('transactions over the Kafka protocol', () => {
     for (let isServed = false; !isServed;) {
       await client.ask(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: [groupId] });
       const fetched = await client.ask(messages.offsetFetch, 9, {
-        ...{ requireStable: true, groups: [{ groupId, topics: null }] as never },
+        requireStable: true,
+        groups: [{ groupId, topics: null }] as never,
       });
       isServed = !isLoading(fetched.groups[0]!.errorCode);
     }
@@ -179,12 +187,17 @@ describe('transactions over the Kafka protocol', () => {
       transactionalIds: ['listed', 'unknown'],
     });
     expect(transactionStates[0]).to.deep.include({
-      ...{ errorCode: 0, transactionState: 'Ongoing', producerId: producer.producerId, producerEpoch: 0 },
+      errorCode: 0,
+      transactionState: 'Ongoing',
+      producerId: producer.producerId,
+      producerEpoch: 0,
       topics: [{ topic, partitions: [0] }],
     });
     expect(errorName(transactionStates[1]!.errorCode)).to.equal('TRANSACTIONAL_ID_NOT_FOUND');
     const listed = await client.ask(messages.listTransactions, 1, {
-      ...{ stateFilters: ['Ongoing', 'Sleeping'], producerIdFilters: [], durationFilter: -1 },
+      stateFilters: ['Ongoing', 'Sleeping'],
+      producerIdFilters: [],
+      durationFilter: -1,
     });
     expect(listed).to.deep.include({
       unknownStateFilters: ['Sleeping'],
@@ -196,11 +209,15 @@ describe('transactions over the Kafka protocol', () => {
     const { producerId, producerEpoch, transactionalId } = producer;
     const prepared = await context.transactions.ask<'prepareTransaction'>({
       type: 'prepareTransaction',
-      ...{ transactionalId, producerId, producerEpoch },
+      transactionalId,
+      producerId,
+      producerEpoch,
     } as never).answer;
     expect(prepared.ok).to.equal(true);
     const again = await client.ask(messages.listTransactions, 1, {
-      ...{ stateFilters: ['Ongoing'], producerIdFilters: [], durationFilter: -1 },
+      stateFilters: ['Ongoing'],
+      producerIdFilters: [],
+      durationFilter: -1,
     });
     expect(again.transactionStates).to.deep.equal(listed.transactionStates);
     await producer.end('abort');
@@ -245,7 +262,10 @@ describe('transactions over the Kafka protocol', () => {
       const { markers } = await by.ask(messages.writeTxnMarkers, 1, {
         markers: [
           {
-            ...{ producerId, producerEpoch, transactionResult, coordinatorEpoch: 0 },
+            producerId,
+            producerEpoch,
+            transactionResult,
+            coordinatorEpoch: 0,
             topics: [{ name: topic, partitionIndexes: [0] }],
           },
         ] as never,

@@ -43,7 +43,9 @@ export interface MarkOptions {
 export function mark(log: PartitionLog, options: MarkOptions): AppendResult {
   const { type = 'commit', coordinatorEpoch = 0 } = options;
   const marker = buildEndTxnBatch({
-    ...{ type, coordinatorEpoch, timestampMs: 1_000 },
+    type,
+    coordinatorEpoch,
+    timestampMs: 1_000,
     producerId: options.producerId as ProducerId,
     producerEpoch: options.producerEpoch as ProducerEpoch,
   });

@@ -54,13 +54,16 @@ export class ModelRules {
     const prioritized = all.filter((at) => isPresent(at) && levelOf(at) !== 4);
     const absent = all.filter((at) => !isPresent(at)).map(rangeOf);
     return {
-      ...{ inspection: this.inspection!, endOffset },
+      inspection: this.inspection!,
+      endOffset,
       skipped: all.filter((at) => !isPresent(at) || !this.matches(at)).map(rangeOf),
       keyed: this.#isOrdered ? { offsets: keyed, hashes: keyed.map(keyOf) } : undefined,
       expiring: { offsets: expiring, timestampsMs: expiring.map((at) => START_MS + this.expiresAtMs(at)) },
       prioritized: this.hasPriorities
         ? {
-            ...{ offsets: prioritized, levels: prioritized.map(levelOf), absent },
+            offsets: prioritized,
+            levels: prioritized.map(levelOf),
+            absent,
             timestampMs: START_MS,
             agingMs: Infinity,
           }

@@ -63,15 +63,14 @@ export class ShareModel {
     const delayMs = this.#prng.pick([0, 100]);
     this.#rules = new ModelRules(this.#prng);
     this.#settings = {
-      ...{
-        lockMs: 1_000,
-        canRenew: true,
-        deliveryLimit: this.#prng.pick([2, 5]),
-        maxStoredBatches: 100_000,
-        maxIndexBytes: 1e9,
-        maxStateBytes: 1e9,
-      },
-      ...{ maxLocks: this.#prng.pick([30, 5_000]), hasDeadLetters: this.#prng.below(2) === 0 },
+      lockMs: 1_000,
+      canRenew: true,
+      deliveryLimit: this.#prng.pick([2, 5]),
+      maxStoredBatches: 100_000,
+      maxIndexBytes: 1e9,
+      maxStateBytes: 1e9,
+      maxLocks: this.#prng.pick([30, 5_000]),
+      hasDeadLetters: this.#prng.below(2) === 0,
       retryDelayMs: (failures) => delayMs * failures,
     };
     this.#partition = new SharePartition(this.#stored, this.#settings, this.#time);
@@ -162,7 +161,9 @@ export class ShareModel {
         }
         this.counts[deliveryCount === 1 ? 'delivered' : 'redelivered'] += 1;
         Object.assign(record, {
-          ...{ state: 'locked', count: deliveryCount, member },
+          state: 'locked',
+          count: deliveryCount,
+          member,
           untilMs: this.#nowMs + this.#settings.lockMs,
           isStarted: !reportsStarts && acquired.length === 1 && first === lastOffset,
         });

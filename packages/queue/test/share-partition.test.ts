@@ -182,7 +182,10 @@ describe('a share partition', () => {
       partition.acquire(
         'a',
         {
-          ...{ firstOffset, endOffset, maxRecords: 500, isExact: false },
+          firstOffset,
+          endOffset,
+          maxRecords: 500,
+          isExact: false,
           batches: batches.map(([first, last]) => ({ firstOffset: first, lastOffset: last })),
         },
         time,
@@ -250,7 +253,10 @@ describe('a share partition', () => {
         { firstOffset: 2, lastOffset: 3, state: 'acknowledged', deliveryCount: 0 },
         { firstOffset: 4, lastOffset: 8, state: 'available', deliveryCount: 1, hold },
         {
-          ...{ firstOffset: 9, lastOffset: 9, state: 'available', deliveryCount: 1 },
+          firstOffset: 9,
+          lastOffset: 9,
+          state: 'available',
+          deliveryCount: 1,
           hold: { timestampMs: 1_001_000, waitMs: 1_000, member: undefined },
         },
       ],

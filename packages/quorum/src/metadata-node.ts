@@ -87,7 +87,8 @@ export class MetadataNode {
     this.#quorum = new RaftQuorum({
       raft: this.#raftOptions(opened),
       log: options.log,
-      ...{ store, room },
+      store,
+      room,
       channel: parts.fence,
       clock,
       listener: {
@@ -103,15 +104,7 @@ export class MetadataNode {
         votersChanged: () => this.#votersChanged(),
       },
       onPeer: (replica, endpoint) => this.#directory.heard(replica, endpoint),
-      onFatal: (cause) => {
-        this.#hasFailed = true;
-        this.reachability.end();
-        this.#updater?.close();
-        this.#leader.close();
-        this.#changes.close();
-        this.#barriers.close();
-        options.onFatal(cause);
-      },
+      onFatal: (cause) => this.#failed(cause),
     });
     const votersAsOf = (offset: Offset): VoterSet => this.#quorum.votersAsOf(offset);
     this.#state = MetadataState.of(
@@ -165,8 +158,11 @@ export class MetadataNode {
       retryBackoffMs: options.retryBackoffMs,
     });
     this.#toController = new ControllerRequests({
-      ...{ leader: this.#leader, quorum: this.#quorum, active: this.#active },
-      ...{ changes: this.#changes, barriers: this.#barriers },
+      leader: this.#leader,
+      quorum: this.#quorum,
+      active: this.#active,
+      changes: this.#changes,
+      barriers: this.#barriers,
       node: this,
       clock,
       prng,
@@ -432,6 +428,16 @@ export class MetadataNode {
       backoffMs: timing.heartbeatIntervalMs,
       onFatal,
     });
+  }
+
+  #failed(cause: unknown): void {
+    this.#hasFailed = true;
+    this.reachability.end();
+    this.#updater?.close();
+    this.#leader.close();
+    this.#changes.close();
+    this.#barriers.close();
+    this.#options.onFatal(cause);
   }
 
   #dutiesOf(onFatal: (cause: unknown) => void): ControllerDuties {

@@ -14,13 +14,19 @@ describe('the headers of a scheduled record', () => {
   it('contain a time, a delay or a level', () => {
     const timestampMs = NOW_MS + 5;
     expect(requested(['tidemark.deliver.at', String(timestampMs)])).to.deep.equal({
-      ...{ ok: true, at: 'time', timestampMs },
+      ok: true,
+      at: 'time',
+      timestampMs,
     });
     expect(requested(['trace', 'a'], ['tidemark.delay.ms', '1500'])).to.deep.equal({
-      ...{ ok: true, at: 'delay', delayMs: 1_500 },
+      ok: true,
+      at: 'delay',
+      delayMs: 1_500,
     });
     expect(requested(['tidemark.delay.level', '2h'])).to.deep.equal({
-      ...{ ok: true, at: 'delay', delayMs: 7_200_000 },
+      ok: true,
+      at: 'delay',
+      delayMs: 7_200_000,
     });
     expect(requested(['trace', 'a'])).to.deep.equal({ ok: true, at: 'once' });
     expect(delayLevels.size).to.equal(18);

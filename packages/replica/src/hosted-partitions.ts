@@ -262,7 +262,13 @@ export class HostedPartitions {
     const savedHighWatermark = folder.savedHighWatermark(name);
     const current = this.#partitionImage(topic.id, image.partition) ?? image;
     const partition = new Partition({
-      ...{ context, leaderships, codecs, topic, log, settings, savedHighWatermark },
+      context,
+      leaderships,
+      codecs,
+      topic,
+      log,
+      settings,
+      savedHighWatermark,
       image: current,
     });
     topic.partitions.set(image.partition, partition);

@@ -237,7 +237,11 @@ export class ReplicaManager implements TransactionPartitions {
       onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
     });
     this.#offline = new OfflineReplicas({
-      ...{ self, brokerEpoch, requestTimeoutMs, submit: options.submit, onError },
+      self,
+      brokerEpoch,
+      requestTimeoutMs,
+      submit: options.submit,
+      onError,
       image: () => this.#hosted.image,
       offline: () => this.#hosted.unopened(),
       open: () => this.#hosted.all(),

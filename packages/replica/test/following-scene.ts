@@ -55,7 +55,9 @@ export class FollowingScene {
   async openLog(directory: string): Promise<PartitionLog> {
     const { disk, clock } = this;
     const folder = await LogFolder.open({
-      ...{ disk, clock, directory },
+      disk,
+      clock,
+      directory,
       onOffline: (cause) => expect.fail(String(cause)),
     });
     this.#folders.push(folder);
@@ -73,8 +75,14 @@ export class FollowingScene {
       doLeadersCheckPurges: () => true,
     } as unknown as ReplicaContext;
     return new FollowingReplica({
-      ...{ context, log, codecs, topicId: TOPIC_ID, index: 0 as PartitionIndex },
-      ...{ leader: 2 as BrokerId, leaderEpoch: EPOCH, highWatermark: at(0) },
+      context,
+      log,
+      codecs,
+      topicId: TOPIC_ID,
+      index: 0 as PartitionIndex,
+      leader: 2 as BrokerId,
+      leaderEpoch: EPOCH,
+      highWatermark: at(0),
       isThrottled: () => true,
       onLogStart: () => undefined,
     });

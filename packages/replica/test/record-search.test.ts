@@ -35,8 +35,13 @@ describe('a search for records', () => {
   async function found(request: Partial<Record<'from' | 'end' | 'max', number>>, ...selectors: string[]) {
     const { from = 0, end = 5, max = 100 } = request;
     const wanted: RecordSearchRequest = {
-      ...{ address: at('t'), selectors, isolationLevel: 'read_uncommitted', maxRecords: max },
-      ...{ fromOffset: from as Offset, endOffset: end as Offset, isCancelled: () => false },
+      address: at('t'),
+      selectors,
+      isolationLevel: 'read_uncommitted',
+      maxRecords: max,
+      fromOffset: from as Offset,
+      endOffset: end as Offset,
+      isCancelled: () => false,
     };
     const page = await node.clock.settle(search.search(wanted));
     if (isFailure(page)) return page.error;

@@ -44,7 +44,9 @@ describe('a search with indexes', () => {
     const { clock, replicas } = node;
     search = new RecordSearch({ clock, replicas, codecs });
     topicId = await node.createTopic('t', {
-      ...{ replicas: [1, 2], isr: [1], configs: { 'segment.bytes': String(MIB) } },
+      replicas: [1, 2],
+      isr: [1],
+      configs: { 'segment.bytes': String(MIB) },
     });
     node.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
     const partition = node.replicas.findPartition(at('t'));
@@ -77,8 +79,11 @@ describe('a search with indexes', () => {
 
   async function end(producerId: number, committed: boolean): Promise<void> {
     const marker = {
-      ...{ producerId: producerId as ProducerId, producerEpoch: 0 as ProducerEpoch, coordinatorEpoch: 0 },
-      ...{ transactionVersion: 1 as const, committed },
+      producerId: producerId as ProducerId,
+      producerEpoch: 0 as ProducerEpoch,
+      coordinatorEpoch: 0,
+      transactionVersion: 1 as const,
+      committed,
     };
     const partition = { topic: 't' as TopicName, topicId, partition: 0 as PartitionIndex };
     const failed = await node.clock.settle(node.replicas.appendMarker(partition, marker, 1_000));
@@ -96,14 +101,13 @@ describe('a search with indexes', () => {
     for (let fromOffset = from; fromOffset < endOffset;) {
       const page = await node.clock.settle(
         search.search({
-          ...{
-            address: at('t'),
-            selectors: [selector],
-            isolationLevel,
-            maxRecords,
-            isCancelled: () => false,
-          },
-          ...{ fromOffset: fromOffset as Offset, endOffset: endOffset as Offset },
+          address: at('t'),
+          selectors: [selector],
+          isolationLevel,
+          maxRecords,
+          isCancelled: () => false,
+          fromOffset: fromOffset as Offset,
+          endOffset: endOffset as Offset,
         }),
       );
       if (isFailure(page)) return { ...found, error: page.error };

@@ -61,8 +61,12 @@ describe('a partition in a transaction (KIP-890)', () => {
       node.replicas.appendMarker(
         { topic: 't' as TopicName, topicId, partition: 0 as PartitionIndex },
         {
-          ...{ producerId: 7 as ProducerId, producerEpoch: 1 as ProducerEpoch, coordinatorEpoch: 0 },
-          ...{ transactionVersion: 2, committed: true, ...marker },
+          producerId: 7 as ProducerId,
+          producerEpoch: 1 as ProducerEpoch,
+          coordinatorEpoch: 0,
+          transactionVersion: 2,
+          committed: true,
+          ...marker,
         },
         1_000,
       ),
@@ -90,7 +94,10 @@ describe('a partition in a transaction (KIP-890)', () => {
     expect(outcomeOf(other), 'other producers do not wait').to.equal(0);
     expect(coordinator.joins).to.deep.equal([
       {
-        ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 0, supportsJoin: true },
+        transactionalId: 'tx',
+        producerId: 7,
+        producerEpoch: 0,
+        supportsJoin: true,
         partition: { topic: 't', topicId, partition: 0 },
       },
     ]);

@@ -242,8 +242,12 @@ export class ModelBroker {
       lastEpoch === undefined
         ? { type: 'progress', ...standing }
         : {
-            ...{ type: 'batches', baseOffset, firstBatchOffset: baseOffset },
-            ...{ lastEpoch, isIntact: true, ...standing },
+            type: 'batches',
+            baseOffset,
+            firstBatchOffset: baseOffset,
+            lastEpoch,
+            isIntact: true,
+            ...standing,
           };
     this.#answer(to, push.asked, answer, sent);
   }
@@ -328,9 +332,11 @@ export class ModelBroker {
     if (deletable === undefined) return;
     this.deleteBefore(deletable);
     const { leaderEpoch } = this.follower;
-    const notice = { ...{ broker: this.id as BrokerId, brokerEpoch: this.brokerEpoch }, leaderEpoch };
+    const notice = { broker: this.id as BrokerId, brokerEpoch: this.brokerEpoch, leaderEpoch };
     this.#world.send({
-      ...{ type: 'deleted', from: this.id, to: this.followed },
+      type: 'deleted',
+      from: this.id,
+      to: this.followed,
       notice: { ...notice, logStartOffset: deletable },
     });
   }

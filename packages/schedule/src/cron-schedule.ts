@@ -63,8 +63,12 @@ export class CronSchedule {
     try {
       const cronOf = (pattern: string): Cron =>
         new Cron(pattern, {
-          ...{ paused: true, timezone: timeZone, mode: '6-or-7-parts' },
-          ...{ alternativeWeekdays: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' },
+          paused: true,
+          timezone: timeZone,
+          mode: '6-or-7-parts',
+          alternativeWeekdays: true,
+          sloppyRanges: true,
+          fixedTimeRule: 'no-wildcard',
         });
       const schedule = new CronSchedule(translated.map((part) => ({ ...part, cron: cronOf(part.cron) })));
       const dueMs = schedule.nextAfter(nowMs);

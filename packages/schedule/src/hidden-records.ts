@@ -198,7 +198,9 @@ export function readHidden(hidden: Uint8Array, codecs: Codecs): readonly Request
       offset: (offset + distance) as Offset,
       source: { offset, leaderEpoch },
       dueMs: isDelay ? timestampMs + timeMs : timeMs,
-      ...{ delayMs: isDelay ? timeMs : undefined, transactionOf, payload },
+      delayMs: isDelay ? timeMs : undefined,
+      transactionOf,
+      payload,
       owner,
     });
   }

@@ -12,19 +12,19 @@ import { orders as destination } from './schedules.ts';
 const offset = (2 ** 40) as Offset;
 const progress = {
   accepted: { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset },
-  ...{ producerEpoch: 3 as ProducerEpoch, nextSequence: 2 ** 31 - 1, delivering: [offset, 5 as Offset] },
+  producerEpoch: 3 as ProducerEpoch,
+  nextSequence: 2 ** 31 - 1,
+  delivering: [offset, 5 as Offset],
 };
 const records: readonly ScheduleRecord[] = [
   { type: 'producer', producerId: 1_000 as ProducerId },
   { type: 'progress', destination, progress },
   {
-    ...{
-      type: 'waiting',
-      destination,
-      offset,
-      source: { leaderEpoch: 7 as LeaderEpoch, offset: 3 as Offset },
-      dueMs: 1_700_000_000_000,
-    },
+    type: 'waiting',
+    destination,
+    offset,
+    source: { leaderEpoch: 7 as LeaderEpoch, offset: 3 as Offset },
+    dueMs: 1_700_000_000_000,
     payload: encodeUtf8('order 17'),
   },
   { type: 'forgotten', destination },
@@ -32,8 +32,13 @@ const records: readonly ScheduleRecord[] = [
   { type: 'removed', destination, offset },
   { type: 'progress', destination, progress: { ...progress, delivering: [], recurring: 'report' } },
   {
-    ...{ type: 'recurring', destination, name: 'report', expression: '0 0 12 * * ?', timeZone: 'UTC' },
-    ...{ dueMs: 1_700_000_000_000, payload: encodeUtf8('report') },
+    type: 'recurring',
+    destination,
+    name: 'report',
+    expression: '0 0 12 * * ?',
+    timeZone: 'UTC',
+    dueMs: 1_700_000_000_000,
+    payload: encodeUtf8('report'),
   },
   {
     type: 'waiting',

@@ -273,7 +273,8 @@ export function record(offset: number, dueMs: number, text = `r${offset}`, leade
   return {
     offset: offset as Offset,
     source: { offset: offset as Offset, leaderEpoch: leaderEpoch as LeaderEpoch },
-    ...{ dueMs: START_MS + dueMs, payload: encodeUtf8(text) },
+    dueMs: START_MS + dueMs,
+    payload: encodeUtf8(text),
   };
 }
 

@@ -76,7 +76,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     for (let id = 1; id <= count; id++) {
       brokers.push(
         new TestBroker({
-          ...{ id, command, guard, voters: voters[id - 1] },
+          id,
+          command,
+          guard,
+          voters: voters[id - 1],
           settings: { ...testSettings, ...settings },
         }),
       );

@@ -32,7 +32,8 @@ export function decided(current: Transaction, end: End, { timestampMs }: ShardTi
   const ending: Transaction = {
     ...current,
     ...epochs,
-    ...{ clientVersion, nextProducerId },
+    clientVersion,
+    nextProducerId,
     state: commit ? 'PrepareCommit' : 'PrepareAbort',
     startTimestampMs: isIdle(current) ? timestampMs : current.startTimestampMs,
     updateTimestampMs: timestampMs,

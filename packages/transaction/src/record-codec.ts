@@ -122,7 +122,13 @@ function decodeValue(reader: KafkaReader, version: number): Transaction {
   };
   const prepared = fields.has(tags.preparedTimeoutMs) ? { state: 'Prepared' as const } : {};
   return {
-    ...{ producerId, producerEpoch, state, ...prepared, partitions, updateTimestampMs, startTimestampMs },
+    producerId,
+    producerEpoch,
+    state,
+    ...prepared,
+    partitions,
+    updateTimestampMs,
+    startTimestampMs,
     timeoutMs: read<number>(tags.preparedTimeoutMs, (field) => field.int32(), timeoutMs),
     previousProducerId: read(tags.previousProducerId, (field) => field.int64(), NO_PRODUCER_ID),
     nextProducerId: read(tags.nextProducerId, (field) => field.int64(), NO_PRODUCER_ID),

@@ -55,8 +55,11 @@ export class Coordinator {
     this.epochMs = epochMs;
     this.nowMs = nowMs;
     const settings = {
-      ...{ maxTimeoutMs: 900_000, expirationMs: 10_000_000, maxRecordsPerWrite: 100 },
-      ...{ canPrepare: true, preparedMaxAgeMs: PREPARED_MAX_AGE_MS },
+      maxTimeoutMs: 900_000,
+      expirationMs: 10_000_000,
+      maxRecordsPerWrite: 100,
+      canPrepare: true,
+      preparedMaxAgeMs: PREPARED_MAX_AGE_MS,
     };
     this.shard = new TransactionShard(settings, {
       onDecided: (decided) => this.decided.push(decided),

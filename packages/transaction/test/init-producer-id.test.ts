@@ -30,7 +30,8 @@ describe('InitProducerId', () => {
     expect(coordinator.told(init())).to.equal(CONCURRENT);
     expect(coordinator.told(init())).to.equal(CONCURRENT);
     expect(coordinator.decided.map(({ transaction }) => transaction)[0]).to.include({
-      ...{ state: 'PrepareAbort', producerEpoch: 4 },
+      state: 'PrepareAbort',
+      producerEpoch: 4,
     });
     coordinator.writeMarkers();
     expect(coordinator.told(init())).to.deep.equal(producer(5));

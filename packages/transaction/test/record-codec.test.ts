@@ -40,28 +40,35 @@ const decided: Transaction = {
 };
 const idle: Transaction = {
   ...decided,
-  ...{
-    producerEpoch: 0 as ProducerEpoch,
-    previousProducerId: NO_PRODUCER_ID,
-    nextProducerId: NO_PRODUCER_ID,
-  },
-  ...{ state: 'Empty', partitions: NO_PARTITIONS, startTimestampMs: -1, clientVersion: 0 },
+  producerEpoch: 0 as ProducerEpoch,
+  previousProducerId: NO_PRODUCER_ID,
+  nextProducerId: NO_PRODUCER_ID,
+  state: 'Empty',
+  partitions: NO_PARTITIONS,
+  startTimestampMs: -1,
+  clientVersion: 0,
 };
 const older: Transaction = {
   ...decided,
-  ...{ previousProducerId: NO_PRODUCER_ID, nextProducerId: NO_PRODUCER_ID, clientVersion: 0 },
+  previousProducerId: NO_PRODUCER_ID,
+  nextProducerId: NO_PRODUCER_ID,
+  clientVersion: 0,
 };
 
 const id = fc.integer({ min: -1, max: Number.MAX_SAFE_INTEGER }).map((value) => value as ProducerId);
 const epoch = fc.integer({ min: -1, max: 2 ** 15 - 1 }).map((value) => value as ProducerEpoch);
 const timestamp = fc.integer({ min: -1, max: Number.MAX_SAFE_INTEGER });
 const anyTransaction: fc.Arbitrary<Transaction> = fc.record({
-  ...{ producerId: id, previousProducerId: id, nextProducerId: id },
-  ...{ producerEpoch: epoch, lastProducerEpoch: epoch },
+  producerId: id,
+  previousProducerId: id,
+  nextProducerId: id,
+  producerEpoch: epoch,
+  lastProducerEpoch: epoch,
   timeoutMs: fc.nat(),
   state: fc.constantFrom<TransactionState[]>(...transactionStates, 'Prepared'),
   partitions: fc.dictionary(fc.string({ minLength: 1, maxLength: 20 }), fc.array(fc.nat())).map(partitionsOf),
-  ...{ startTimestampMs: timestamp, updateTimestampMs: timestamp },
+  startTimestampMs: timestamp,
+  updateTimestampMs: timestamp,
   clientVersion: fc.constantFrom(0, 2),
 });
 
@@ -79,7 +86,8 @@ describe('records of __transaction_state', () => {
       expect(hex(encoded.key)).to.equal(KEY);
       expect(hex(encoded.value!)).to.equal(bytes);
       expect(decodeTransactionRecord(unhex(KEY), unhex(bytes))).to.deep.equal({
-        ...{ ok: true, record: { transactionalId, value } },
+        ok: true,
+        record: { transactionalId, value },
       });
     }
   });
@@ -107,7 +115,8 @@ describe('records of __transaction_state', () => {
     const [timeoutMs, state] = ['7fffffff', '01'];
     expect(hex(value!)).to.match(new RegExp(`^00010000000000000fa10003${timeoutMs}${state}`));
     expect(decodeTransactionRecord(key, value)).to.deep.equal({
-      ...{ ok: true, record: { transactionalId, value: prepared } },
+      ok: true,
+      record: { transactionalId, value: prepared },
     });
   });
 

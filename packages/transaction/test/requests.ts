@@ -15,7 +15,8 @@ export const init = (expected?: Producer, timeoutMs = 60_000, keepPrepared = fal
 export const add = (by: Producer, partition = 0, clientVersion: ClientTransactionVersion = 2) =>
   ({
     type: 'addPartitions',
-    ...{ ...by, clientVersion },
+    ...by,
+    clientVersion,
     partitions: [{ topic: 'orders', partition: partition as PartitionIndex }],
   }) as const;
 

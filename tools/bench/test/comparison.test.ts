@@ -120,8 +120,13 @@ describe('benchmark comparison', () => {
 describe('comparison of transactions', () => {
   const line = (transactional: boolean, perSecond: number): string =>
     JSON.stringify({
-      ...{ transactional, records: 10, perSecond, endP50Ms: 2, endP99Ms: 9 },
-      ...{ visibleP50Ms: 3, visibleP99Ms: 12 },
+      transactional,
+      records: 10,
+      perSecond,
+      endP50Ms: 2,
+      endP99Ms: 9,
+      visibleP50Ms: 3,
+      visibleP99Ms: 12,
     });
 
   it('shows medians, and the overhead over the same records without a transaction', () => {

@@ -143,7 +143,11 @@ async function write(signal: AbortSignal): Promise<number> {
 
 async function strikeNodes(): Promise<void> {
   const context = (): FaultContext => ({
-    ...{ cluster, links, admin, draw, topics: VICTIMS },
+    cluster,
+    links,
+    admin,
+    draw,
+    topics: VICTIMS,
     shortMs: 4_000 + draw(4_000),
     longMs: profile.sessionMs + 1_500 + draw(1_000),
     disk: 'not used',

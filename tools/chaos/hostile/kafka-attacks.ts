@@ -90,7 +90,8 @@ const malformed = connections(8, async (socket, untilMs) => {
 const large = lazily(() => {
   const records = Buffer.alloc(REQUEST_BYTES, 1);
   return encoded(produce, 9, {
-    ...{ acks: -1, timeoutMs: 1_000 },
+    acks: -1,
+    timeoutMs: 1_000,
     topicData: [{ name: 'healthy', topicId: '', partitionData: [{ index: 0, records }] }],
   });
 });
@@ -108,17 +109,22 @@ const manyPartitions = lazily(() => {
   const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1 };
   const partitions = Array.from({ length: 50_000 }, () => partition);
   return encoded(fetch, 12, {
-    ...{ maxWaitMs: 300_000, minBytes: 1, maxBytes: MIB },
+    maxWaitMs: 300_000,
+    minBytes: 1,
+    maxBytes: MIB,
     topics: [{ topic: 'quiet', topicId: '', partitions }],
   } as never);
 });
 
 const everything = lazily(() =>
   encoded(fetch, 12, {
-    ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 2 ** 31 - 1 },
+    maxWaitMs: 0,
+    minBytes: 1,
+    maxBytes: 2 ** 31 - 1,
     topics: [
       {
-        ...{ topic: 'backlog', topicId: '' },
+        topic: 'backlog',
+        topicId: '',
         partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 2 ** 31 - 1 }],
       },
     ],
@@ -161,8 +167,12 @@ const topicExplosion = requests(8, () => {
 const members = requests(8, () => {
   turn += 1;
   return encoded(joinGroup, 5, {
-    ...{ groupId: `group-${turn}`, sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, memberId: '' },
-    ...{ groupInstanceId: `instance-${turn}`, protocolType: 'consumer' },
+    groupId: `group-${turn}`,
+    sessionTimeoutMs: 300_000,
+    rebalanceTimeoutMs: 300_000,
+    memberId: '',
+    groupInstanceId: `instance-${turn}`,
+    protocolType: 'consumer',
     protocols: [{ name: 'range', metadata: Buffer.alloc(500_000) }],
   });
 });

@@ -46,7 +46,8 @@ const wrong: string[] = [];
 const consumer = new Consumer({
   brokers: cluster.addresses(),
   config: { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' },
-  ...{ keyDeserializer: stringDeserializer, valueDeserializer: stringDeserializer },
+  keyDeserializer: stringDeserializer,
+  valueDeserializer: stringDeserializer,
 });
 const reading = read();
 let application = start();

@@ -270,7 +270,9 @@ async function bindOne(
   }
   const { config, clock, log } = options;
   const tls = openListenerTls(config, {
-    ...{ listener: listener.name, clock, log },
+    listener: listener.name,
+    clock,
+    log,
     onReplaced: (each) => server.replaceTls(each),
   });
   const protocol = protocolOf(listener, options, received, fetchSessions, {

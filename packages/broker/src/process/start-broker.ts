@@ -9,7 +9,14 @@ import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId, Clock, Disk, KeyValueStore, Prng } from '@tidemark/core';
 import { HealthRegistry } from '@tidemark/grpc';
 import type { TcpNetwork } from '@tidemark/net';
-import { METADATA_STORE_NAME, nodeSettings, openNode, type DiskStatus } from '@tidemark/node';
+import {
+  METADATA_STORE_NAME,
+  nodeSettings,
+  openNode,
+  type ClientServer,
+  type DiskStatus,
+  type NodeObserver,
+} from '@tidemark/node';
 import { LevelStore } from '../disk/level-store.ts';
 import { logDirSpace } from '../disk/log-dir-space.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
@@ -74,32 +81,47 @@ export interface RunningBroker {
 
 const DEFAULT_GRACE_MS = 5_000;
 
-function diskReporter(readiness: Readiness, listeners: Listeners): (status: DiskStatus) => void {
+/** Reports the stages of the start and the state of the disk. */
+function readinessObserver(
+  readiness: Readiness,
+  listeners: Listeners,
+  { onDisk }: BrokerOptions,
+): NodeObserver {
   let wasWithdrawn = false;
-  return ({ problem, isWithdrawn }) => {
-    if (problem === undefined) readiness.clear('disk');
-    else readiness.block('disk', problem);
-    if (isWithdrawn && !wasWithdrawn) listeners.disconnectClients();
-    wasWithdrawn = isWithdrawn;
+  return {
+    onStage: (stage) => readiness.block('starting', stage),
+    onDisk: (status) => {
+      if (status.problem === undefined) readiness.clear('disk');
+      else readiness.block('disk', status.problem);
+      if (status.isWithdrawn && !wasWithdrawn) listeners.disconnectClients();
+      wasWithdrawn = status.isWithdrawn;
+      onDisk?.(status);
+    },
   };
+}
+
+function startingReadiness(health: HealthRegistry): Readiness {
+  for (const service of ['', ...PUBLIC_SERVICES]) health.set(service, 'NOT_SERVING');
+  const readiness = new Readiness(health);
+  readiness.block('starting', 'the node is starting');
+  return readiness;
 }
 
 /** Starts a node. Throws `StartupError` if the node must not start. All resources have then been released. */
 export async function startBroker(options: BrokerOptions): Promise<RunningBroker> {
-  const { config } = options;
-  const clock = options.clock ?? new NodeClock();
-  const prng = options.prng ?? new NodePrng();
+  const { config, clock = new NodeClock() } = options;
   const log = options.log ?? createLogger(config.get('logging.level'), { node: config.get('node.id') });
   const health = new HealthRegistry();
-  for (const service of ['', ...PUBLIC_SERVICES]) health.set(service, 'NOT_SERVING');
-  const readiness = new Readiness(health);
-  readiness.block('starting', 'the node is starting');
+  const readiness = startingReadiness(health);
   let page: MetricsPage | undefined;
   const requests = new RequestMetrics();
   warnOfMemory(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
   const listeners = await Listeners.bind({
-    ...{ config, clock, log, metrics: requests.security },
+    config,
+    clock,
+    log,
+    metrics: requests.security,
     http: {
       readiness,
       metrics: () => page?.render() ?? Promise.resolve({ contentType: 'text/plain', text: '# starting\n' }),
@@ -119,41 +141,44 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const folder = resolve(config.get('log.dirs')[0]!);
     const peerCalls = new PeerCalls({ config, clock, listeners });
     let network: TcpNetwork | undefined;
-    const reportDisk = diskReporter(readiness, listeners);
+    const peerContext = { config, clock, log, listeners, metrics: requests.security, calls: peerCalls };
     const node = await openNode(
       {
-        ...{ clock, prng, log, failure, batchWorker, codecs: nodeCodecs() },
+        clock,
+        prng: options.prng ?? new NodePrng(),
+        log,
+        failure,
+        batchWorker,
+        codecs: nodeCodecs(),
         buffers: listeners.received.CLIENT.buffers,
         ...storagePorts(options, folder, storage),
-        openNetwork: (peers) => {
-          network = openPeerNetwork(
-            { config, clock, log, listeners, metrics: requests.security, calls: peerCalls },
-            peers,
-          );
-          return network;
-        },
-        identifyPeer: peerIdentifier({ config, clock, listeners }),
+        openNetwork: (peers) => (network = openPeerNetwork(peerContext, peers)),
+        identifyPeer: peerIdentifier(peerContext),
         advertised: listeners.advertised,
         observer: {
+          ...readinessObserver(readiness, listeners, options),
           replicas: tracing.beside(replication),
-          onDisk: (status) => {
-            reportDisk(status);
-            options.onDisk?.(status);
-          },
-          onStage: (stage) => readiness.block('starting', stage),
         },
       },
       nodeSettings(config),
     );
-    const { broker, metadata, catchUp } = node;
     const process = {
-      ...{ config, clock, tracing, log, metrics: requests, peerCalls },
+      config,
+      clock,
+      tracing,
+      log,
+      metrics: requests,
+      peerCalls,
       onFatal: (cause: unknown) => failure.raise(cause, 'the process exits because of a bug'),
       logDirSpace: () => logDirSpace(folder),
     };
     const server = new RequestServer(node, process, verifyToken);
     page = new MetricsPage({
-      ...{ context: server.context, readiness, storage, replication, network: network! },
+      context: server.context,
+      readiness,
+      storage,
+      replication,
+      network: network!,
       connections: () => listeners.connectionCount,
       received: listeners.received,
       disk: node.disk,
@@ -161,20 +186,19 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     });
     followConnectionLimits(config, node, listeners);
     server.serve(listeners, health);
-    const lifecycle = broker?.lifecycle;
-    const serving = new ServingWatch({ clock, config, readiness, metadata, catchUp, lifecycle });
+    const serving = new ServingWatch({
+      ...node,
+      clock,
+      config,
+      readiness,
+      lifecycle: node.broker?.lifecycle,
+    });
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
       serving.close();
       readiness.block('draining', 'the node is shutting down');
-      await node.close({
-        stop: () => {
-          health.close();
-          server.close();
-        },
-        drained: () => listeners.closeClients(graceMs),
-      });
+      await node.close(clientServer(server, health, listeners, graceMs));
       await batchWorker.close();
       page?.close();
       peerCalls.close();
@@ -193,6 +217,21 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await listeners.close(0);
     throw thrown;
   }
+}
+
+function clientServer(
+  server: RequestServer,
+  health: HealthRegistry,
+  listeners: Listeners,
+  graceMs: number,
+): ClientServer {
+  return {
+    stop: () => {
+      health.close();
+      server.close();
+    },
+    drained: () => listeners.closeClients(graceMs),
+  };
 }
 
 function storagePorts({ diskAt, storeAt }: BrokerOptions, folder: string, metrics: StorageMetrics) {

@@ -436,7 +436,8 @@ export class Admin {
       toEnd.map(({ topic, partition }) => ({ topic, partition, spec: 'end' })),
     );
     const deletions = targets.map(({ topic, partition, beforeOffset }) => ({
-      ...{ topic, partition },
+      topic,
+      partition,
       beforeOffset:
         beforeOffset === 'end'
           ? ends.find((each) => each.topic === topic && each.partition === partition)!.offset

@@ -138,7 +138,10 @@ export class GroupCalls {
     );
     throwFromDetail(answer.error);
     return answer.offsets.map(({ topic, partition, startOffset, lag, error }) => ({
-      ...{ topic, partition, startOffset, lag },
+      topic,
+      partition,
+      startOffset,
+      lag,
       error: error === null ? undefined : errorFromDetail(error),
     }));
   }

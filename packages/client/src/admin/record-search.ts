@@ -52,8 +52,13 @@ export async function searchRecordsOf(
     [options],
     async (channel, _targets, requestTimeoutMs) => {
       const request = {
-        ...{ topic, partition, fromOffset: options.fromOffset, endOffset: options.endOffset },
-        ...{ selectors: [...selectors], maxRecords, isolationLevel: wireIsolationLevel(isolationLevel) },
+        topic,
+        partition,
+        fromOffset: options.fromOffset,
+        endOffset: options.endOffset,
+        selectors: [...selectors],
+        maxRecords,
+        isolationLevel: wireIsolationLevel(isolationLevel),
       };
       const settings = { timeoutMs: requestTimeoutMs };
       return { results: [await channel.unary(logService.SearchRecords, request, settings)] };
@@ -62,9 +67,17 @@ export async function searchRecordsOf(
   );
   const { records, nextOffset, searchedRecords, searchedBytes, skippedBytes } = answer!;
   return {
-    ...{ nextOffset, searchedRecords, searchedBytes, skippedBytes },
+    nextOffset,
+    searchedRecords,
+    searchedBytes,
+    skippedBytes,
     records: records.map(({ offset, timestampMs, key = null, value = null, headers }) => ({
-      ...{ topic, partition, offset, timestampMs, key, value },
+      topic,
+      partition,
+      offset,
+      timestampMs,
+      key,
+      value,
       headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
     })),
   };

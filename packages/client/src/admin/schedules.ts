@@ -108,7 +108,11 @@ export class ScheduleCalls {
       this.#settings.apiTimeoutMs,
     );
     return answer!.records.map(({ offset, deliverAtMs, sizeBytes, owner, content }) => ({
-      ...{ topic, partition, offset, deliverAtMs, sizeBytes },
+      topic,
+      partition,
+      offset,
+      deliverAtMs,
+      sizeBytes,
       topicId: answer!.topicId,
       owner: owner || undefined,
       ...(content === null ? {} : { content: contentOf(content) }),
@@ -142,7 +146,12 @@ export class ScheduleCalls {
       this.#settings.apiTimeoutMs,
     );
     return answer!.records.map(({ name, cron, timeZone, nextAtMs, owner, pauseReason }) => ({
-      ...{ topic, partition, name, cron, timeZone, nextAtMs },
+      topic,
+      partition,
+      name,
+      cron,
+      timeZone,
+      nextAtMs,
       owner: owner || undefined,
       pauseReason: pauseReason || undefined,
     }));
@@ -199,6 +208,7 @@ function withFields<T extends object>(given: T, fields: readonly (keyof T & stri
 }
 
 const contentOf = ({ key, value, headers }: ScheduleContentOutput): ScheduledContent => ({
-  ...{ key: key ?? null, value: value ?? null },
+  key: key ?? null,
+  value: value ?? null,
   headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
 });

@@ -138,7 +138,9 @@ export class SecurityCalls {
     const answer = await this.#any.read(securityService.DescribeScramCredentials, { users: [...users] });
     throwFromDetail(answer.error);
     return answer.credentials.map(({ user, mechanism, iterations, previousExpiresAtMs }) => ({
-      ...{ user, mechanism: mechanism as ScramMechanism, iterations },
+      user,
+      mechanism: mechanism as ScramMechanism,
+      iterations,
       ...(previousExpiresAtMs === 0 ? {} : { previousExpiresAtMs }),
     }));
   }

@@ -76,7 +76,11 @@ export class TransactionCalls {
       for (const each of answer.transactions) {
         const { transactionalId, state, startTimestampMs, preparedTimestampMs, producerId } = each;
         transactions.push({
-          ...{ transactionalId, state, startTimestampMs, preparedTimestampMs, producerId },
+          transactionalId,
+          state,
+          startTimestampMs,
+          preparedTimestampMs,
+          producerId,
           coordinatorId: brokerId,
         });
       }
@@ -96,8 +100,14 @@ export class TransactionCalls {
     const { state, producerId, producerEpoch, timeoutMs, partitions } = described;
     const { startTimestampMs, preparedTimestampMs } = described;
     return {
-      ...{ transactionalId, state, producerId, producerEpoch, timeoutMs, partitions },
-      ...{ startTimestampMs, preparedTimestampMs },
+      transactionalId,
+      state,
+      producerId,
+      producerEpoch,
+      timeoutMs,
+      partitions,
+      startTimestampMs,
+      preparedTimestampMs,
       coordinatorId: calls.coordinator?.nodeId ?? -1,
     };
   }
@@ -147,8 +157,13 @@ export class TransactionCalls {
     const { requestTimeoutMs, retryBackoff } = this.#settings;
     const transport = transportOf(this.#wiring);
     return new CoordinatorCalls({
-      ...{ groupId: transactionalId, find: findTransactionCoordinator },
-      ...{ transport, clock, random, requestTimeoutMs, retryBackoff },
+      groupId: transactionalId,
+      find: findTransactionCoordinator,
+      transport,
+      clock,
+      random,
+      requestTimeoutMs,
+      retryBackoff,
     });
   }
 }

@@ -133,8 +133,13 @@ export class PositionKeeper {
       return;
     }
     const told = {
-      ...{ topic, partition: index, position, positionEpoch: epoch },
-      ...{ divergentOffset: 0, divergentEpoch: undefined, isOtherTopic: true },
+      topic,
+      partition: index,
+      position,
+      positionEpoch: epoch,
+      divergentOffset: 0,
+      divergentEpoch: undefined,
+      isOtherTopic: true,
     };
     if (this.#resetTo() === undefined) {
       fail(partition, new LogTruncationError(told));

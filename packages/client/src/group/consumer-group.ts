@@ -104,17 +104,26 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     const commits = this.#commits;
     const presentTopicId = (at: TopicPartition) => this.#presentTopicId(at);
     const positions = new GroupPositions({
-      ...{ fetcher, commits, presentTopicId, inFlight: this.inFlight },
+      fetcher,
+      commits,
+      presentTopicId,
+      inFlight: this.inFlight,
       position: (partition) => reader.position(partition),
     });
     this.#positions = positions;
     this.#partitions = new GroupPartitions({
-      ...{ fetcher, positions, commits, presentTopicId },
+      fetcher,
+      positions,
+      commits,
+      presentTopicId,
       putBack: (partition) => reader.putBack(partition),
       mayReset: options.settings.reset.kind !== 'none',
     });
     this.#transactional = new TransactionalOffsets({
-      ...{ fetcher, positions, commits, autoCommit: this.#settings.autoCommit },
+      fetcher,
+      positions,
+      commits,
+      autoCommit: this.#settings.autoCommit,
       isMember: () => this.isMember,
     });
     this.#committed = new CommittedOffsets(this.#calls, groupId, () => ({
@@ -122,7 +131,10 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       signal: this.#closing.signal,
     }));
     this.#refresh = new OffsetRefresh({
-      ...{ groupId, clock, calls: this.#calls, onError: options.onError },
+      groupId,
+      clock,
+      calls: this.#calls,
+      onError: options.onError,
       partitions: () =>
         [...options.fetcher.partitions].map(({ topic, partition, topicId }) => ({
           topic,

@@ -212,9 +212,13 @@ export class ConsumerMembership implements GroupMembership {
     const hasSameTopics = !isFull && this.#told?.topics === telling.topics;
     this.#told = telling;
     return {
-      ...{ groupId: settings.groupId, memberId: this.#memberId, memberEpoch: epoch },
+      groupId: settings.groupId,
+      memberId: this.#memberId,
+      memberEpoch: epoch,
       takesOver: settings.instanceId !== undefined,
-      ...{ groupInstanceId: settings.instanceId ?? '', clientId: settings.clientId, maxWaitMs: MAX_WAIT_MS },
+      groupInstanceId: settings.instanceId ?? '',
+      clientId: settings.clientId,
+      maxWaitMs: MAX_WAIT_MS,
       subscribedTopics: hasSameTopics ? null : { names: [...topics] },
       ownedPartitions: isSame
         ? null
@@ -329,7 +333,9 @@ export class ConsumerMembership implements GroupMembership {
     const { settings, calls, clock, onEvent } = this.#options;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs ?? Infinity, settings.requestTimeoutMs);
     const request = {
-      ...{ groupId: settings.groupId, memberId: this.#memberId, clientId: settings.clientId },
+      groupId: settings.groupId,
+      memberId: this.#memberId,
+      clientId: settings.clientId,
       groupInstanceId: settings.instanceId ?? '',
       memberEpoch: isFinal || settings.instanceId === undefined ? LEAVE_EPOCH : RESTART_EPOCH,
     };

@@ -150,7 +150,9 @@ export class OffsetCommits {
   ): Promise<void> {
     const { clock, settings, committer } = this.#options;
     const due = offsets.map((offset) => ({
-      ...{ offset, tenure: committer.tenure(offset), topicId: committer.topicId(offset) },
+      offset,
+      tenure: committer.tenure(offset),
+      topicId: committer.topicId(offset),
     }));
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? settings.apiTimeoutMs);
     const { signal } = options;

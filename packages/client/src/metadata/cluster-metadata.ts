@@ -260,8 +260,13 @@ export class ClusterMetadata {
       });
       const timers = [timeout, late];
       const waiter: Waiter = {
-        ...{ topic: name, partition, resolve, reject, timers },
-        ...{ isUnknown: false, isLate: false },
+        topic: name,
+        partition,
+        resolve,
+        reject,
+        timers,
+        isUnknown: false,
+        isLate: false,
       };
       this.#waiters.add(waiter);
       this.#askSoon();

@@ -164,8 +164,11 @@ export class Producer<K = Bytes, V = Bytes> {
       split: (batch) => this.#split(batch),
     });
     this.#undelivered = new UndeliveredBatches({
-      ...{ clock, deliveryTimeoutMs: settings.deliveryTimeoutMs, identity: this.#identity },
-      ...{ accumulator: this.#accumulator, sender: this.#sender },
+      clock,
+      deliveryTimeoutMs: settings.deliveryTimeoutMs,
+      identity: this.#identity,
+      accumulator: this.#accumulator,
+      sender: this.#sender,
       onFailed: (batch, error) => this.#settled(batch, undefined, error),
       onReleased: (batch) => this.#released(batch),
     });

@@ -110,7 +110,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     });
     const { maxProcessingMs = MAX_PROCESSING_MS, onLate = warnOfLateness } = options;
     this.#jobContext = {
-      ...{ clock: this.#wiring.clock, acknowledger: this.#acknowledger, maxProcessingMs, onLate },
+      clock: this.#wiring.clock,
+      acknowledger: this.#acknowledger,
+      maxProcessingMs,
+      onLate,
       onResult: (job, durationMs) => {
         this.#open.delete(job);
         prefetch?.jobFinished(durationMs);
@@ -154,7 +157,9 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
    */
   async run(handler: JobHandler<K, V>, options: QueueRunOptions = {}): Promise<void> {
     const run = runJobs({
-      ...{ handler, options, onError: this.#onError },
+      handler,
+      options,
+      onError: this.#onError,
       jobs: (isOver) => this.#jobs(isOver),
       onOver: () => this.#wake(),
     });
@@ -234,7 +239,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     const settings = this.#settings;
     this.#followTopics(topics);
     this.#membership = new ShareMembership({
-      ...{ settings, topics, clock, random },
+      settings,
+      topics,
+      clock,
+      random,
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
       beforeRejoin: this.#options.beforeRejoin,
       onAssigned: (memberId, partitions) => {

@@ -107,8 +107,11 @@ export class ShareMembership {
     const answer = await calls.call(
       groupService.ShareGroupHeartbeat,
       () => ({
-        ...{ groupId: settings.groupId, memberId: this.#memberId, memberEpoch: this.#epoch },
-        ...{ clientId: settings.clientId, maxWaitMs: MAX_WAIT_MS },
+        groupId: settings.groupId,
+        memberId: this.#memberId,
+        memberEpoch: this.#epoch,
+        clientId: settings.clientId,
+        maxWaitMs: MAX_WAIT_MS,
         // After a lost response, the coordinator must send the whole assignment again.
         subscribedTopics: this.#epoch === JOIN_EPOCH || attempts++ > 0 ? { names: [...topics] } : null,
       }),

@@ -43,7 +43,9 @@ export class Replies {
     this.#producer ??= new Producer({ ...sharedOptions(this.#options), config: this.#config() });
     const own = recordHeaders(headers);
     await this.#producer.send({
-      ...{ topic, partition, value },
+      topic,
+      partition,
+      value,
       headers: [...own, { key: CORRELATION_ID, value: correlationId }],
     });
     return !isLate && !(await isGone);

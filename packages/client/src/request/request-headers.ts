@@ -67,7 +67,9 @@ export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | u
   const partition = read(REPLY_PARTITION);
   const expiresAtMs = Number(read(EXPIRATION_HEADER)?.toString() || Number.NaN);
   return {
-    ...{ topic, correlationId, requesterId: read(REQUESTER_ID)?.toString() },
+    topic,
+    correlationId,
+    requesterId: read(REQUESTER_ID)?.toString(),
     partition: partition?.length === 4 ? partition.readInt32BE() : undefined,
     expiresAtMs: Number.isNaN(expiresAtMs) ? undefined : expiresAtMs,
   };

@@ -118,7 +118,10 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     // The request has timed out in the meantime, or the requester was closed.
     if (!this.#pending.has(id)) return;
     const headers = requestHeaders({
-      ...{ topic: this.#topic, partition, correlationId: Buffer.from(id), requesterId: this.#id },
+      topic: this.#topic,
+      partition,
+      correlationId: Buffer.from(id),
+      requesterId: this.#id,
       expiresAtMs,
     });
     await this.#producer.send({ ...record, headers: [...recordHeaders(record.headers), ...headers] });

@@ -38,11 +38,18 @@ export function commitFor(
 ): OffsetSource {
   const { clock, random } = wiring;
   const calls = new CoordinatorCalls({
-    ...{ groupId, transport: transportOf(wiring), clock, random, requestTimeoutMs, retryBackoff },
+    groupId,
+    transport: transportOf(wiring),
+    clock,
+    random,
+    requestTimeoutMs,
+    retryBackoff,
   });
   const member = {};
   const commits = new OffsetCommits({
-    ...{ clock, random, calls },
+    clock,
+    random,
+    calls,
     settings: { groupId, instanceId: groupInstanceId, apiTimeoutMs: maxBlockMs, retryBackoff },
     committer: {
       identity: { memberId, generation: generationId },

@@ -148,7 +148,8 @@ export class OutcomeAnswers {
     if (outcome !== 'commit' && outcome !== 'abort') return false;
     const commit = outcome === 'commit';
     const error = await endTransaction(this.#callsFor(transactionalId), question, commit, {
-      ...{ deadlineMs: wiring.clock.monotonicMs() + settings.maxBlockMs, signal: this.#closing.signal },
+      deadlineMs: wiring.clock.monotonicMs() + settings.maxBlockMs,
+      signal: this.#closing.signal,
     });
     if (error !== undefined) onError(new PreparedTransactionEnded(token, commit, error));
     return true;
@@ -177,8 +178,13 @@ export class OutcomeAnswers {
     const { settings, wiring } = this.#options;
     const { requestTimeoutMs, retryBackoff } = settings;
     return new CoordinatorCalls({
-      ...{ groupId: transactionalId, find: findTransactionCoordinator, transport: transportOf(wiring) },
-      ...{ clock: wiring.clock, random: wiring.random, requestTimeoutMs, retryBackoff },
+      groupId: transactionalId,
+      find: findTransactionCoordinator,
+      transport: transportOf(wiring),
+      clock: wiring.clock,
+      random: wiring.random,
+      requestTimeoutMs,
+      retryBackoff,
     });
   }
 }

@@ -49,8 +49,13 @@ export class TransactionCoordinator {
     this.#settings = settings;
     this.#wiring = wiring;
     this.#calls = new CoordinatorCalls({
-      ...{ groupId: transactionalId, find: findTransactionCoordinator, transport: transportOf(wiring) },
-      ...{ clock, random, requestTimeoutMs, retryBackoff },
+      groupId: transactionalId,
+      find: findTransactionCoordinator,
+      transport: transportOf(wiring),
+      clock,
+      random,
+      requestTimeoutMs,
+      retryBackoff,
       onTrouble: ({ error }) => {
         this.#isRepeated ||= !NOT_CARRIED_OUT.has(error);
       },

@@ -42,7 +42,10 @@ export class Transactions {
     this.#coordinator = coordinator;
     this.#answers = new OutcomeAnswers({ settings, wiring, callback, onError });
     this.manager = new TransactionManager({
-      ...{ transactionalId, transactionTimeoutMs, maxBlockMs, records },
+      transactionalId,
+      transactionTimeoutMs,
+      maxBlockMs,
+      records,
       coordinator: {
         init: (current) => this.#takeEarly() ?? this.#init(current),
         prepare: (current) => coordinator.prepare(current),

@@ -83,7 +83,10 @@ export const groupOnlySpecs = {
   }),
   'share.record.ttl.ms': long(NO_LIMIT, {
     ...ofGroup,
-    ...{ own: true, min: 1, noLimit: -1, unit: 'ms' },
+    own: true,
+    min: 1,
+    noLimit: -1,
+    unit: 'ms',
     doc: 'How long after its timestamp a record expires for a share group. An earlier time in the header of the record also counts (share.expiration.enable). -1: never.',
   }),
   'share.deduplication.window.ms': long(3_600_000, {
@@ -100,7 +103,10 @@ export const groupOnlySpecs = {
   }),
   'share.priority.aging.ms': long(3_600_000, {
     ...ofGroup,
-    ...{ own: true, min: 1, noLimit: -1, unit: 'ms' },
+    own: true,
+    min: 1,
+    noLimit: -1,
+    unit: 'ms',
     doc: 'How much older a record counts for each level of its priority. So a record with priority 5 overtakes those with priority 4 that were written up to this time before it, and records with a low priority do not wait forever. -1: records with a higher priority are always first.',
   }),
   [PAUSED_CONFIG]: boolean(false, {

@@ -71,7 +71,12 @@ const topicOnlySpecs = {
     doc: 'Whether brokers create and use search indexes for this topic. They make repeated searches for a key or a header faster (`tidemark message find`), and need about 1 % of the size of the log on disk, or up to 8 % if records are small or compressed. The first search of a closed segment creates its index in the background. If disabled, existing indexes are ignored, and removed with their segments.',
   }),
   'share.record.ttl.ms': long(NO_LIMIT, {
-    ...{ own: true, scope: 'topic', dynamic: true, min: 1, noLimit: -1, unit: 'ms' },
+    own: true,
+    scope: 'topic',
+    dynamic: true,
+    min: 1,
+    noLimit: -1,
+    unit: 'ms',
     doc: 'How long after its timestamp a record of this topic expires for all share groups. If a group has a setting with this name, too, the shorter time counts. Consumer groups still get expired records. -1: never.',
   }),
   [RETENTION_GROUPS_CONFIG]: list([], {

@@ -182,7 +182,8 @@ function findTarget({ type, name }: ConfigResource, image: MetadataImage): Targe
   if (type === 'group') {
     if (name === '') return failure('INVALID_REQUEST', 'The ID of the group is empty.');
     return {
-      ...{ table: groupConfigs, current: image.groupConfigs(name) },
+      table: groupConfigs,
+      current: image.groupConfigs(name),
       check: (overrides) => [...checkGroupOverrides(overrides), ...checkGroupFilter(overrides)],
       record: (key, value) => ({ type: 'groupConfig', groupId: name, name: key, value }),
     };

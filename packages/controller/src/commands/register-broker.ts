@@ -74,7 +74,8 @@ export const registerBroker = command({
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = settleBroker(image, config, {
-      ...{ brokerId, isActive: false },
+      brokerId,
+      isActive: false,
       ...(isUnclean ? { lost: lostBy(before, registration, image) } : {}),
     });
     return handled({ brokerEpoch }, [record, ...changes]);

@@ -65,7 +65,11 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
       onFatal: options.onFatal,
     });
     this.#shares = new ShareGroups({
-      ...{ shard, image, ports: sharePorts, pauses: this.pauses, onFatal: options.onFatal },
+      shard,
+      image,
+      ports: sharePorts,
+      pauses: this.pauses,
+      onFatal: options.onFatal,
       isActive: () => this.state === 'active',
       submit: (request) => this.submit(request).answer,
     });
@@ -155,7 +159,10 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
       const asking = this.ask({
         type: 'endTransaction',
         groupId: '' as GroupId,
-        ...{ producerId, producerEpoch, commit: committed, raisesEpoch: transactionVersion === 2 },
+        producerId,
+        producerEpoch,
+        commit: committed,
+        raisesEpoch: transactionVersion === 2,
         maxBytes: this.options.partition.settings.maxBatchBytes / 2,
       });
       const answer = await asking.answer;

@@ -16,7 +16,9 @@ const MAX_MATCHING_COST = 50_000_000;
 export function topicsOfImage(image: MetadataImage): TopicDirectory {
   const describe = (topic: TopicImage | undefined): DirectoryTopic | undefined =>
     topic && {
-      ...{ id: topic.id, name: topic.name, partitionCount: topic.partitions.length },
+      id: topic.id,
+      name: topic.name,
+      partitionCount: topic.partitions.length,
       racksOf: (partition) =>
         topic.partitions[partition]!.replicas.flatMap((replica) => image.broker(replica)?.rack || []),
     };

@@ -544,8 +544,13 @@ export class SharePartitionLeader implements PartitionWatcher {
       this.#records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
     }
     this.#deadLetters = new PendingDeadLetters({
-      ...{ records: this.#records, origin: { groupId: id.groupId, partition }, pauses: this.#pauses },
-      ...{ writer: deadLetters, onFatal, topic: () => this.#deadLetterTopic, stored: () => this.#stored() },
+      records: this.#records,
+      origin: { groupId: id.groupId, partition },
+      pauses: this.#pauses,
+      writer: deadLetters,
+      onFatal,
+      topic: () => this.#deadLetterTopic,
+      stored: () => this.#stored(),
       clock: this.#options.clock,
       onError: this.#options.onError,
     });

@@ -132,7 +132,8 @@ export class SharePartitions implements LeadershipListener {
     if (known !== undefined) return known;
     const leader = new SharePartitionLeader({
       ...options,
-      ...{ partition, leading },
+      partition,
+      leading,
       id: { groupId, topicId: partition.topicId, partition: partition.index },
       settings: settingsForTopic(
         () => settings(groupId),

@@ -56,8 +56,14 @@ type Read = (typeof READS)[number];
 
 /** Fields that a request does not need are empty. */
 const EMPTY: ShareSnapshot = {
-  ...{ snapshotEpoch: 0, stateEpoch: 0, leaderEpoch: 0, startOffset: 0, completeCount: 0 },
-  ...{ createTimestampMs: 0, writeTimestampMs: 0, batches: [] },
+  snapshotEpoch: 0,
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: 0,
+  completeCount: 0,
+  createTimestampMs: 0,
+  writeTimestampMs: 0,
+  batches: [],
 };
 
 interface StateMessage<Type> {

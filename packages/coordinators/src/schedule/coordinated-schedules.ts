@@ -196,8 +196,11 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
       const isLoaded = at > 0 && offset > offsets[at - 1]! && offset < endOffset;
       if (!isLoaded) {
         const read = await readPartition(partition, {
-          ...{ offset: offset as Offset, currentLeaderEpoch: undefined, isolationLevel: undefined },
-          ...{ maxBytes: 1, atLeastOne: true },
+          offset: offset as Offset,
+          currentLeaderEpoch: undefined,
+          isolationLevel: undefined,
+          maxBytes: 1,
+          atLeastOne: true,
         });
         if (read.failure !== undefined) return read.failure;
         const [batch] = read.parts;

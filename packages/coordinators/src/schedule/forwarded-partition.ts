@@ -268,8 +268,11 @@ export class ForwardedPartition implements PartitionWatcher {
   /** Returns undefined after an error, so that the caller starts again. */
   async #read(offset: Offset): Promise<FetchOutcome | undefined> {
     const read = await readPartition(this.#partition, {
-      ...{ offset, isolationLevel: undefined, currentLeaderEpoch: undefined },
-      ...{ maxBytes: READ_BYTES, atLeastOne: true },
+      offset,
+      isolationLevel: undefined,
+      currentLeaderEpoch: undefined,
+      maxBytes: READ_BYTES,
+      atLeastOne: true,
     });
     if (read.failure === undefined) return read;
     await this.#pauses.wait(RETRY.firstMs);
@@ -297,7 +300,8 @@ export class ForwardedPartition implements PartitionWatcher {
     const attempt = async (): Promise<CallAnswer<'accept'> | Failure> => {
       const sentAtMs = clock.wallMs();
       const answer = await schedules.ask('accept', {
-        ...{ destination: this.#destination, sentAtMs },
+        destination: this.#destination,
+        sentAtMs,
         records: records.map((record) => this.#sent(record, sentAtMs)),
         owners: records.map(({ owner }) => owner),
       });

@@ -120,7 +120,9 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
   async #complete({ transactionalId, transaction }: ListedTransaction): Promise<void> {
     const { producerId, producerEpoch, clientVersion, state } = transaction;
     const marker = {
-      ...{ producerId, producerEpoch, transactionVersion: clientVersion },
+      producerId,
+      producerEpoch,
+      transactionVersion: clientVersion,
       coordinatorEpoch: this.options.leading.leaderEpoch,
       committed: state === 'PrepareCommit',
     };

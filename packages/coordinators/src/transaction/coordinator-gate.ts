@@ -132,7 +132,11 @@ export class CoordinatorGate implements TransactionGate {
   ): Promise<Failure | undefined> {
     const { transactionalId, producerId, producerEpoch } = partitions[0]!;
     const answer = await this.#options.coordinator.ask<'addPartitions' | 'verifyPartitions'>({
-      ...{ type, producerId, producerEpoch, partitions, clientVersion: 2 },
+      type,
+      producerId,
+      producerEpoch,
+      partitions,
+      clientVersion: 2,
       transactionalId: transactionalId as TransactionalId,
     }).answer;
     return answer.ok ? undefined : answer;

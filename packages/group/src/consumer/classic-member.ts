@@ -92,7 +92,9 @@ export function classicSync(
   const { assigned } = live.state.current(memberId);
   const protocol = live.state.members.get(memberId)?.classic?.protocols[0]?.name ?? '';
   const response = refused ?? {
-    ...{ ok: true as const, protocolType: CONSUMER_PROTOCOL_TYPE, protocol },
+    ok: true as const,
+    protocolType: CONSUMER_PROTOCOL_TYPE,
+    protocol,
     assignment: classicAssignment(assigned.keys(), context.topics),
   };
   context.replies.push({ type: 'sync', requestId, response });

@@ -50,12 +50,19 @@ function describeMember(group: ConsumerGroup, memberId: MemberId, topics: TopicD
   const owned = placesOf([...assigned.keys(), ...revoking.keys()], topics);
   const subscription = { topics: [...group.topicsOf(member)].sort(), userData: undefined, rack };
   return {
-    ...{ memberId, instanceId, clientId, clientHost },
+    memberId,
+    instanceId,
+    clientId,
+    clientHost,
     metadata: encodeSubscription({ ...subscription, ownedPartitions: [], generation: epoch }),
     assignment: encodeAssignment({ partitions: owned, userData: undefined }),
     isAwaited: !group.hasTarget(memberId),
     consumer: {
-      ...{ epoch, rack, pattern, topics: member.topics, isClassic: member.classic !== undefined },
+      epoch,
+      rack,
+      pattern,
+      topics: member.topics,
+      isClassic: member.classic !== undefined,
       assigned: owned,
       target: placesOf(group.target(memberId), topics),
     },

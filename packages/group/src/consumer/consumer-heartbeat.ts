@@ -116,7 +116,9 @@ function updateMember(live: LiveGroup, request: ConsumerHeartbeatRequest, contex
   const value: StoredConsumer = {
     instanceId: instanceId ?? before?.instanceId,
     rack: request.rack ?? before?.rack,
-    ...{ clientId, clientHost, topics: topics ?? [] },
+    clientId,
+    clientHost,
+    topics: topics ?? [],
     pattern: pattern === undefined ? before?.pattern : pattern || undefined,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs ?? before?.rebalanceTimeoutMs ?? 0,
     assignor: request.assignor ?? before?.assignor,
@@ -167,7 +169,11 @@ function leave(live: LiveGroup, request: ConsumerHeartbeatRequest, context: Cons
   if (memberEpoch === STATIC_LEFT_EPOCH && instanceId !== undefined) leaveForRestart(live, memberId, context);
   else removeMember(live, { type: 'memberLeft', memberId, clientReason: undefined }, context);
   const response: ConsumerHeartbeatResponse = {
-    ...{ ok: true, memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined },
+    ok: true,
+    memberId,
+    memberEpoch,
+    heartbeatIntervalMs: 0,
+    assignment: undefined,
   };
   context.replies.push({ type: 'consumerHeartbeat', requestId, response });
   settle(live, context);
@@ -179,8 +185,11 @@ function leaveForRestart(live: LiveGroup, memberId: MemberId, context: ConsumerC
   const { assigned, revoking } = state.current(memberId);
   const owned = new Map([...assigned, ...revoking]);
   const value = {
-    ...{ epoch: STATIC_LEFT_EPOCH, previousEpoch: LEAVE_EPOCH, state: 'stable' as const },
-    ...{ assigned: owned, revoking: new Map() },
+    epoch: STATIC_LEFT_EPOCH,
+    previousEpoch: LEAVE_EPOCH,
+    state: 'stable' as const,
+    assigned: owned,
+    revoking: new Map(),
   };
   live.write({ type: 'currentAssignment', groupId: state.groupId, memberId, value }, context);
   const session = live.session(memberId);

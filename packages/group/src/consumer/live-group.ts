@@ -69,8 +69,11 @@ export class LiveGroup {
     let session = this.sessions.get(memberId);
     if (session === undefined) {
       session = {
-        ...{ deadlineMs: Infinity, revokeDeadlineMs: Infinity },
-        ...{ reported: undefined, access: undefined, waiting: undefined },
+        deadlineMs: Infinity,
+        revokeDeadlineMs: Infinity,
+        reported: undefined,
+        access: undefined,
+        waiting: undefined,
       };
       this.sessions.set(memberId, session);
     }

@@ -54,8 +54,13 @@ export const classicConsumer = (
   >,
   { topics, rack }: Subscription,
 ): StoredConsumer => ({
-  ...{ instanceId: member.instanceId, clientId: member.clientId, clientHost: member.clientHost },
-  ...{ rack, topics: [...new Set(topics)].sort(), pattern: undefined, assignor: undefined },
+  instanceId: member.instanceId,
+  clientId: member.clientId,
+  clientHost: member.clientHost,
+  rack,
+  topics: [...new Set(topics)].sort(),
+  pattern: undefined,
+  assignor: undefined,
   rebalanceTimeoutMs: member.rebalanceTimeoutMs,
   classic: { sessionTimeoutMs: member.sessionTimeoutMs, protocols: member.protocols },
 });
@@ -123,9 +128,12 @@ export function downgradedGroup(
     0,
   );
   const value = {
-    ...{ protocolType: CONSUMER_PROTOCOL_TYPE, generation: generation as Generation, members },
+    protocolType: CONSUMER_PROTOCOL_TYPE,
+    generation: generation as Generation,
+    members,
     protocol: first?.classic?.protocols[0]?.name,
-    ...{ leader: undefined, stateTimestampMs: timestampMs },
+    leader: undefined,
+    stateTimestampMs: timestampMs,
   };
   return { type: 'group', groupId: group.groupId, value };
 }
@@ -137,7 +145,11 @@ function classicMember(
   topics: TopicDirectory,
 ): StoredMember {
   return {
-    ...{ memberId, instanceId, clientId, clientHost, rebalanceTimeoutMs },
+    memberId,
+    instanceId,
+    clientId,
+    clientHost,
+    rebalanceTimeoutMs,
     sessionTimeoutMs: classic!.sessionTimeoutMs,
     subscription: classic!.protocols[0]?.metadata ?? NO_BYTES,
     assignment: classicAssignment(group.current(memberId).assigned.keys(), topics),

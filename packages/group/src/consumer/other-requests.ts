@@ -51,7 +51,8 @@ export function otherRequest(
       return;
     case 'leave': {
       const members = request.members.map((leaving) => ({
-        ...{ memberId: leaving.memberId, instanceId: leaving.instanceId },
+        memberId: leaving.memberId,
+        instanceId: leaving.instanceId,
         outcome: removeOne(live, leaving, context),
       }));
       settle(live, context);

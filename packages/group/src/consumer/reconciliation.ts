@@ -8,8 +8,11 @@ import type { CurrentAssignment, OwnedPartitions } from './consumer-record.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';
 
 export const NOTHING_ASSIGNED: CurrentAssignment = {
-  ...{ epoch: 0, previousEpoch: -1, state: 'stable' },
-  ...{ assigned: new Map(), revoking: new Map() },
+  epoch: 0,
+  previousEpoch: -1,
+  state: 'stable',
+  assigned: new Map(),
+  revoking: new Map(),
 };
 
 export interface Target {

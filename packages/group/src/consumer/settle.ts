@@ -235,9 +235,14 @@ function joined(
 ): JoinResponse {
   if (!response.ok) return { ...response, memberId };
   return {
-    ...{ ok: true, memberId, generation: response.memberEpoch as Generation },
-    ...{ protocolType: CONSUMER_PROTOCOL_TYPE, protocol: classic?.protocols[0]?.name ?? '' },
-    ...{ leader: NO_MEMBER_ID, members: [], skipAssignment: false },
+    ok: true,
+    memberId,
+    generation: response.memberEpoch as Generation,
+    protocolType: CONSUMER_PROTOCOL_TYPE,
+    protocol: classic?.protocols[0]?.name ?? '',
+    leader: NO_MEMBER_ID,
+    members: [],
+    skipAssignment: false,
   };
 }
 

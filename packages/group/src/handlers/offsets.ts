@@ -81,7 +81,11 @@ export function storeOffsets(
     const commitTimestampMs = time.timestampMs;
     const isRecreated = partition === 0 && hasReadPredecessor(stored, asked);
     const value = {
-      ...{ offset, leaderEpoch, metadata, commitTimestampMs, topicId },
+      offset,
+      leaderEpoch,
+      metadata,
+      commitTimestampMs,
+      topicId,
       ...expiry,
       ...(isRecreated ? { isRecreated } : {}),
     };

@@ -153,7 +153,10 @@ function readMember(reader: KafkaReader): StoredConsumer {
   reader.taggedFields();
   return {
     ...member,
-    ...{ instanceId: undefined, pattern: undefined, rebalanceTimeoutMs: 0, assignor: undefined },
+    instanceId: undefined,
+    pattern: undefined,
+    rebalanceTimeoutMs: 0,
+    assignor: undefined,
     classic: undefined,
   };
 }

@@ -36,9 +36,16 @@ export class ClassicMember {
     });
     const id = this.story.ask({
       type: 'join',
-      ...{ memberId: this.memberId, newMemberId: this.#name, instanceId: this.#instance },
-      ...{ clientId: 'c', clientHost: 'h', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
-      ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata }], reason: undefined },
+      memberId: this.memberId,
+      newMemberId: this.#name,
+      instanceId: this.#instance,
+      clientId: 'c',
+      clientHost: 'h',
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 60_000,
+      protocolType: 'consumer',
+      protocols: [{ name: 'range', metadata }],
+      reason: undefined,
     });
     const response = this.story.answer(id) as JoinResponse | undefined;
     if (response?.ok !== false || response.error !== 'MEMBER_ID_REQUIRED') return id;

@@ -20,7 +20,9 @@ function assign(
 ): Record<string, readonly string[]> {
   const directory = testTopics(topics);
   const input = Object.entries(members).map(([memberId, fields]): ServerAssignorMember => ({
-    ...{ memberId: memberId as MemberId, instanceId: undefined, rack: fields.rack },
+    memberId: memberId as MemberId,
+    instanceId: undefined,
+    rack: fields.rack,
     topics: new Set(fields.topics ?? Object.keys(topics)),
     previous: keysOf(fields.owns ?? []),
   }));

@@ -21,7 +21,9 @@ export function topicIdOf(name: string, incarnation = 0): TopicId {
 
 export function testTopics(topics: Readonly<Record<string, TestTopic>>): TopicDirectory {
   const all = Object.entries(topics).map(([name, { partitions, racks, incarnation }]): DirectoryTopic => ({
-    ...{ id: topicIdOf(name, incarnation), name, partitionCount: partitions },
+    id: topicIdOf(name, incarnation),
+    name,
+    partitionCount: partitions,
     racksOf: (partition) => racks?.[partition] ?? [],
   }));
   return {

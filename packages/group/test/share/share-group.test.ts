@@ -9,7 +9,7 @@ const orders = { orders: { partitions: 2 } };
 const manyOrders = { orders: { partitions: 8 } };
 
 /** A group with a member that has all partitions. */
-function started(topics = orders): ShareStory {
+function started(topics: ConstructorParameters<typeof ShareStory>[0] = orders): ShareStory {
   const story = new ShareStory(topics);
   story.share('a', 0);
   story.initialized();
@@ -97,7 +97,7 @@ describe('a share group', () => {
   });
 
   it('follows the subscription of a member', () => {
-    const story = started({ orders: { partitions: 1 }, ...{ bills: { partitions: 1 } } });
+    const story = started({ orders: { partitions: 1 }, bills: { partitions: 1 } });
     const changed = story.share('a', 2, ['bills']);
     expect(story.told(changed)).to.equal('3: ');
     const waiting = story.share('a', 3);

@@ -15,7 +15,10 @@ function assign(topics: Counts, members: Assigned, before: Assigned = {}, notRea
     Object.fromEntries(Object.entries(topics).map(([name, partitions]) => [name, { partitions }])),
   );
   const input = Object.entries(members).map(([memberId, names]): ServerAssignorMember => ({
-    ...{ memberId: memberId as MemberId, instanceId: undefined, rack: undefined, topics: new Set(names) },
+    memberId: memberId as MemberId,
+    instanceId: undefined,
+    rack: undefined,
+    topics: new Set(names),
     previous: keysOf(before[memberId] ?? []),
   }));
   const missing = keysOf(notReady);

@@ -24,13 +24,18 @@ export const apiVersionsHandler = (handlers: () => Iterable<Handler>): Handler =
       if (version >= 3) software.name = clientSoftwareName;
       const features = featuresOf(metadata.image);
       return {
-        ...{ errorCode: 0, apiKeys: apiKeys() },
+        errorCode: 0,
+        apiKeys: apiKeys(),
         supportedFeatures: features.map(({ name, lowest, highest }) => ({
-          ...{ name, minVersion: lowest, maxVersion: highest },
+          name,
+          minVersion: lowest,
+          maxVersion: highest,
         })),
         finalizedFeaturesEpoch: metadata.image.offset,
         finalizedFeatures: features.map(({ name, level }) => ({
-          ...{ name, minVersionLevel: level, maxVersionLevel: level },
+          name,
+          minVersionLevel: level,
+          maxVersionLevel: level,
         })),
       };
     },

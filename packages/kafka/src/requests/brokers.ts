@@ -12,7 +12,11 @@ export const brokersOf = ({ brokers = [] }: Cluster) =>
   brokers
     .filter(({ port = 0 }) => port !== 0)
     .map(({ id = 0, host = '', port = 0, rack = '', fenced = false }) => ({
-      ...{ id, host, port, rack: rack === '' ? null : rack, isFenced: fenced },
+      id,
+      host,
+      port,
+      rack: rack === '' ? null : rack,
+      isFenced: fenced,
     }));
 
 /**

@@ -25,7 +25,9 @@ export const listOffsetsHandler = serve(listOffsets, {
   async handle({ run }, { topics, isolationLevel: level }) {
     const partitions = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
-        ...{ topic: name, topicId: '', partition: partitionIndex },
+        topic: name,
+        topicId: '',
+        partition: partitionIndex,
         currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
         timestampMs: queryOf(timestamp),
       })),
@@ -46,7 +48,9 @@ export const listOffsetsHandler = serve(listOffsets, {
         ({ partition = 0, offset = -1, timestampMs = -1, leaderEpoch = -1, ...result }) => ({
           partitionIndex: partition,
           errorCode: errorCode(partitionError({ ...result, partition })),
-          ...{ offset, timestamp: timestampMs, leaderEpoch },
+          offset,
+          timestamp: timestampMs,
+          leaderEpoch,
         }),
       ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),
     };

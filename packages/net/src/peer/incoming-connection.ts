@@ -105,7 +105,8 @@ export class IncomingConnection implements Received {
     }
     this.#deadline.cancel();
     this.#heartbeat = new Heartbeat({
-      ...{ clock, silenceMs },
+      clock,
+      silenceMs,
       beat: () => socket.write(beat),
       onSilent: () => this.close(),
     });

@@ -197,7 +197,8 @@ export class OutgoingConnection {
     if (hello === undefined) return;
     this.#stopTimers();
     this.#heartbeat = new Heartbeat({
-      ...{ clock, silenceMs },
+      clock,
+      silenceMs,
       beat: () => {
         if (!this.#isWriting) this.#socket.write(beat);
       },

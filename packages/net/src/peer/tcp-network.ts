@@ -102,7 +102,13 @@ export class TcpNetwork implements Network {
     }
     const { clock, received, maxMessageBytes, onCalls, onRejected = () => undefined } = this.#options;
     const connection = new IncomingConnection({
-      ...{ self: this.self, socket, clock, silenceMs: this.#silenceMs, received, maxMessageBytes, onCalls },
+      self: this.self,
+      socket,
+      clock,
+      silenceMs: this.#silenceMs,
+      received,
+      maxMessageBytes,
+      onCalls,
       onMessage: (from, payload) => this.#receiver?.({ from, payload }),
       onRefused: onRejected,
     });
@@ -138,7 +144,14 @@ export class TcpNetwork implements Network {
     known?.close();
     const { self, clock, maxQueuedBytes, secure, onProblem = () => undefined } = this.#options;
     const link = new PeerLink({
-      ...{ self, to, endpoint, clock, maxQueuedBytes, secure, onProblem, silenceMs: this.#silenceMs },
+      self,
+      to,
+      endpoint,
+      clock,
+      maxQueuedBytes,
+      secure,
+      onProblem,
+      silenceMs: this.#silenceMs,
       hosts: this.#hosts,
       // Fetch sessions have already collected their messages for a turn.
       schedule: lane === 'bulk' ? (own) => process.nextTick(() => own.flush()) : this.#schedule,

@@ -192,7 +192,12 @@ function decodeSnapshot(reader: KafkaReader): ShareSnapshot {
   const createTimestampMs = reader.int64();
   const writeTimestampMs = reader.int64();
   return {
-    ...{ snapshotEpoch, stateEpoch, leaderEpoch, startOffset, createTimestampMs, writeTimestampMs },
+    snapshotEpoch,
+    stateEpoch,
+    leaderEpoch,
+    startOffset,
+    createTimestampMs,
+    writeTimestampMs,
     ...decodeRest(reader),
   };
 }
@@ -215,7 +220,10 @@ function decodeRest(reader: KafkaReader): Pick<StoredState, 'batches' | 'complet
     const priority = tags.get(ACKNOWLEDGED_PRIORITY);
     const marks = tags.get(MARKS);
     return {
-      ...{ firstOffset, lastOffset, state, deliveryCount },
+      firstOffset,
+      lastOffset,
+      state,
+      deliveryCount,
       ...(hold && { hold: holdOf(new KafkaReader(hold)) }),
       // A cause of a later version is still a reason for a dead letter.
       ...(death && { death: deathCauses[new KafkaReader(death).int8()] ?? 'rejected' }),

@@ -337,7 +337,9 @@ const tombstones = (id: SharePartitionId): readonly ShareStateRecord[] => [
 ];
 
 const unchanged = ({ startOffset, completeCount }: KnownState): ShareStateChange => ({
-  ...{ startOffset, completeCount, batches: [] },
+  startOffset,
+  completeCount,
+  batches: [],
 });
 
 function initialized(
@@ -348,11 +350,15 @@ function initialized(
   // Repeated, so that the response waits until the state is committed.
   if (state?.stateEpoch === stateEpoch) return snapshot(state, timestampMs);
   const value: ShareSnapshot = {
-    ...{ stateEpoch, startOffset, completeCount: 0, batches: [] },
+    stateEpoch,
+    startOffset,
+    completeCount: 0,
+    batches: [],
     snapshotEpoch: (state?.snapshotEpoch ?? -1) + 1,
     // The next leader to read the state is at least as new.
     leaderEpoch: state?.leaderEpoch ?? 0,
-    ...{ createTimestampMs: timestampMs, writeTimestampMs: timestampMs },
+    createTimestampMs: timestampMs,
+    writeTimestampMs: timestampMs,
   };
   return { id, type: 'snapshot', value };
 }

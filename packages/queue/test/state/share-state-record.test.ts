@@ -17,8 +17,13 @@ const snapshot: ShareStateRecord = {
   id,
   type: 'snapshot',
   value: {
-    ...{ snapshotEpoch: 2, stateEpoch: 1, leaderEpoch: 7, startOffset: 1_000, completeCount: 5 },
-    ...{ createTimestampMs: 1_700_000_000_000, writeTimestampMs: 1_700_000_001_000 },
+    snapshotEpoch: 2,
+    stateEpoch: 1,
+    leaderEpoch: 7,
+    startOffset: 1_000,
+    completeCount: 5,
+    createTimestampMs: 1_700_000_000_000,
+    writeTimestampMs: 1_700_000_001_000,
     batches: [
       { firstOffset: 1_000, lastOffset: 1_009, state: 'available', deliveryCount: 2 },
       { firstOffset: 1_010, lastOffset: 1_014, state: 'acknowledged', deliveryCount: 0 },
@@ -30,7 +35,10 @@ const update: ShareStateRecord = {
   id,
   type: 'update',
   value: {
-    ...{ snapshotEpoch: 2, leaderEpoch: 7, startOffset: 1_005, completeCount: -1 },
+    snapshotEpoch: 2,
+    leaderEpoch: 7,
+    startOffset: 1_005,
+    completeCount: -1,
     batches: [{ firstOffset: 1_015, lastOffset: 1_019, state: 'archived', deliveryCount: 5 }],
   },
 };

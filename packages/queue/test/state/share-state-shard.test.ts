@@ -66,7 +66,10 @@ class Coordinator {
 
 const keyOf = (record: ShareStateRecord): string => `${record.type} ${shareStateKey(record.id)}`;
 const available = (firstOffset: number, lastOffset: number, deliveryCount = 1): StateBatch => ({
-  ...{ firstOffset, lastOffset, deliveryCount, state: 'available' },
+  firstOffset,
+  lastOffset,
+  deliveryCount,
+  state: 'available',
 });
 
 describe('the coordinator of the state of share partitions', () => {

@@ -75,7 +75,9 @@ export class RecordSearch {
       if (parsed.filter !== undefined) filters.push(parsed.filter);
     }
     const page = new SearchPage(filters, request.fromOffset, {
-      ...{ endOffset: request.endOffset, maxRecords: request.maxRecords, maxBytes: MAX_FOUND_BYTES },
+      endOffset: request.endOffset,
+      maxRecords: request.maxRecords,
+      maxBytes: MAX_FOUND_BYTES,
     });
     const found = this.#turn.then(() => this.#found(request, page));
     this.#turn = found.catch(() => undefined);

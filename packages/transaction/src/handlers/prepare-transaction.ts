@@ -28,7 +28,9 @@ export function prepareTransaction(
   if (current.state === 'Ongoing' && current.clientVersion < 2) return TOO_OLD;
   const next: Transaction = {
     ...open,
-    ...{ state: 'Prepared', clientVersion: 2, updateTimestampMs: time.timestampMs },
+    state: 'Prepared',
+    clientVersion: 2,
+    updateTimestampMs: time.timestampMs,
   };
   return { next, response: { ok: true } };
 }

@@ -24,7 +24,8 @@ const unreadMs: number[] = [];
 class Member {
   readonly #startedMs = performance.now();
   readonly #consumer = new Consumer({
-    ...{ brokers, groupId: `group-${protocol}` },
+    brokers,
+    groupId: `group-${protocol}`,
     config: { 'group.protocol': protocol, 'auto.offset.reset': 'latest' },
   });
   readonly #run: Promise<void>;

@@ -86,7 +86,9 @@ function parse(): Options {
   });
   const { joins, jobs } = values;
   return {
-    ...{ joins, jobs, rounds: Number(values.rounds) },
+    joins,
+    jobs,
+    rounds: Number(values.rounds),
     maxPollRecords: String(positive('max-poll-records', values['max-poll-records'])),
     systems: choices(values.systems, 'systems', Object.keys(systems)),
     loads: choices(values.loads, 'loads', LOADS),
@@ -118,8 +120,13 @@ async function measure(name: string, options: Options): Promise<readonly Measure
 }
 
 const topicOf = (partitions: number): Cell => ({
-  ...{ partitions, replicas: BROKERS, acks: 'all', sizeBytes: 100 },
-  ...{ records: 0, rate: undefined, flush: 'os' },
+  partitions,
+  replicas: BROKERS,
+  acks: 'all',
+  sizeBytes: 100,
+  records: 0,
+  rate: undefined,
+  flush: 'os',
 });
 
 async function runLoad(

@@ -74,8 +74,10 @@ function parse(): Options {
   return {
     kinds: kinds as WorkerKind[],
     rates: values.rates.split(',').map((rate) => positive('rates', rate)),
-    ...{ workers: number('workers'), partitions: number('partitions') },
-    ...{ seconds: number('seconds'), rounds: number('rounds') },
+    workers: number('workers'),
+    partitions: number('partitions'),
+    seconds: number('seconds'),
+    rounds: number('rounds'),
   };
 }
 

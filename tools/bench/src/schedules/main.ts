@@ -68,8 +68,11 @@ function parse(): Options {
   });
   const number = (name: 'records' | 'seconds' | 'rate' | 'rounds'): number => positive(name, values[name]);
   return {
-    ...{ records: number('records'), seconds: number('seconds'), rate: number('rate') },
-    ...{ rounds: number('rounds'), rocketMq: values.rocketmq },
+    records: number('records'),
+    seconds: number('seconds'),
+    rate: number('rate'),
+    rounds: number('rounds'),
+    rocketMq: values.rocketmq,
     precisionsMs: values.precisions.split(',').map((text) => positive('precisions', text)),
   };
 }

@@ -28,8 +28,13 @@ const MAX_SECONDS = 300;
 const RECORD_BYTES = 100;
 const LOAD = fileURLToPath(new URL('../../load/TransactionLoad.java', import.meta.url));
 const TOPIC: Cell = {
-  ...{ partitions: 6, replicas: BROKERS, acks: 'all', sizeBytes: RECORD_BYTES },
-  ...{ records: 0, rate: undefined, flush: 'os' },
+  partitions: 6,
+  replicas: BROKERS,
+  acks: 'all',
+  sizeBytes: RECORD_BYTES,
+  records: 0,
+  rate: undefined,
+  flush: 'os',
 };
 
 /** How to start each system, and whether records are on disk when they are acknowledged. */

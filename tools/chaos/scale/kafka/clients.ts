@@ -88,7 +88,10 @@ async function join(client: RawClient, groupId: string): Promise<void> {
   }
   for (;;) {
     const joined = await client.call(joinGroup, 9, {
-      ...{ groupId, memberId, sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: 300_000 },
+      groupId,
+      memberId,
+      sessionTimeoutMs: SESSION_MS,
+      rebalanceTimeoutMs: 300_000,
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: subscriptionTo(TOPIC) }],
     });
@@ -102,7 +105,9 @@ async function join(client: RawClient, groupId: string): Promise<void> {
     const { generationId = -1 } = joined;
     const member = { groupId, memberId, generationId };
     const synced = await client.call(syncGroup, 5, {
-      ...{ ...member, protocolType: 'consumer', protocolName: 'range' },
+      ...member,
+      protocolType: 'consumer',
+      protocolName: 'range',
       assignments: [{ memberId, assignment: assignmentOf(TOPIC, 0) }],
     });
     check(synced.errorCode, 'SyncGroup');
@@ -139,7 +144,10 @@ async function read(client: RawClient, partition: number, afterMs: number): Prom
     // Without a session, because the broker has too many, each request names the partition.
     const isFull = sessionId === 0;
     const answer = await client.call(fetch, 17, {
-      ...{ ...wait, ...rest, sessionId, sessionEpoch: isFull ? 0 : sessionEpoch },
+      ...wait,
+      ...rest,
+      sessionId,
+      sessionEpoch: isFull ? 0 : sessionEpoch,
       topics: isFull ? topics : [],
     });
     check(answer.errorCode, 'Fetch');

@@ -134,7 +134,8 @@ async function latency(what: string): Promise<void> {
     const startedMs = performance.now();
     const partitionData = [{ index: 0, records }];
     const { responses } = await healthy.call(produce, 11, {
-      ...{ acks: -1, timeoutMs: 10_000 },
+      acks: -1,
+      timeoutMs: 10_000,
       topicData: [{ name: 'healthy', topicId: '', partitionData }],
     });
     if (responses[0]!.partitionResponses[0]!.errorCode !== 0) failures += 1;

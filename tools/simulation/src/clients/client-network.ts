@@ -33,7 +33,9 @@ export class ClientNetwork {
   transport(client: string, clock: NodeSimClock): Transport {
     return (address) => {
       const connection = new ClientConnection({
-        ...{ client, address, clock },
+        client,
+        address,
+        clock,
         nowMs: () => this.#world.clock.monotonicMs(),
         delayMs: () => 0.1 + this.#prng.below(1_000) / 500,
         isCut: () => this.#cuts.has(`${client} ${address}`),

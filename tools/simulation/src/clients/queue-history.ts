@@ -168,23 +168,19 @@ export class QueueHistory implements RequestObserver {
     let job = this.#jobs.get(name);
     if (job === undefined) {
       job = {
-        ...{
-          name,
-          deliveries: 0,
-          attempts: 0,
-          counted: undefined,
-          released: new Set<number>(),
-          sentMs: [],
-          lock: undefined,
-          finishedMs: undefined,
-        },
-        ...{
-          isAccepted: false,
-          acceptances: 0,
-          isRejected: false,
-          hasDeadLetter: false,
-          overtaken: undefined,
-        },
+        name,
+        deliveries: 0,
+        attempts: 0,
+        counted: undefined,
+        released: new Set<number>(),
+        sentMs: [],
+        lock: undefined,
+        finishedMs: undefined,
+        isAccepted: false,
+        acceptances: 0,
+        isRejected: false,
+        hasDeadLetter: false,
+        overtaken: undefined,
       };
       this.#jobs.set(name, job);
     }

@@ -82,7 +82,11 @@ export class QueueLoad {
     this.#prng = prng;
     const keyOf = (value: string): string => `${Number(value.split('/')[1]) % Math.max(1, keys)}`;
     this.#history = new QueueHistory({
-      ...{ topic: JOBS, groupId: GROUP, deliveryLimit, keyOf, isOrdered: keys > 0 },
+      topic: JOBS,
+      groupId: GROUP,
+      deliveryLimit,
+      keyOf,
+      isOrdered: keys > 0,
       report: world.violations.report,
       nowMs: () => world.clock.monotonicMs(),
     });

@@ -47,8 +47,12 @@ export class ScheduleHistory {
     const value = `later/${number}`;
     const earliestMs = delayMs === undefined ? 0 : this.#world.clock.wallMs() + delayMs;
     this.#records.set(value, {
-      ...{ earliestMs, begunMs: this.#world.clock.monotonicMs(), receipt: undefined },
-      ...{ isCancelled: false, mayBeCancelled: false, isAborted: false },
+      earliestMs,
+      begunMs: this.#world.clock.monotonicMs(),
+      receipt: undefined,
+      isCancelled: false,
+      mayBeCancelled: false,
+      isAborted: false,
     });
     return value;
   }

@@ -263,8 +263,10 @@ export class CompactionStory {
     this.#transactionSequence = 0;
     transaction.isAborted = this.#prng.chance(2);
     const bytes = buildEndTxnBatch({
-      ...{ type: transaction.isAborted ? 'abort' : 'commit', coordinatorEpoch: 0 },
-      ...{ timestampMs: this.#clock.wallMs(), producerId: TRANSACTIONAL_ID },
+      type: transaction.isAborted ? 'abort' : 'commit',
+      coordinatorEpoch: 0,
+      timestampMs: this.#clock.wallMs(),
+      producerId: TRANSACTIONAL_ID,
       producerEpoch: this.#transactionEpoch as ProducerEpoch,
     });
     const result = this.log.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }], {
@@ -300,8 +302,10 @@ export class CompactionStory {
       : transaction === undefined
         ? {}
         : {
-            ...{ producerId: TRANSACTIONAL_ID, isTransactional: true },
-            ...{ producerEpoch: this.#transactionEpoch, baseSequence: this.#transactionSequence },
+            producerId: TRANSACTIONAL_ID,
+            isTransactional: true,
+            producerEpoch: this.#transactionEpoch,
+            baseSequence: this.#transactionSequence,
           };
     const bytes = builder.build(stamp).slice();
     const { log } = this;

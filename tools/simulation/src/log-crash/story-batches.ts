@@ -63,7 +63,9 @@ export class StoryBatches {
   /** The marker of a transaction with version 2, whose epoch is that of the next one. */
   end(timestampMs: number, marker: ControlRecordType, producerId: number, producerEpoch: number): StoryBatch {
     const bytes = buildEndTxnBatch({
-      ...{ type: marker, coordinatorEpoch: 0, timestampMs },
+      type: marker,
+      coordinatorEpoch: 0,
+      timestampMs,
       producerId: producerId as ProducerId,
       producerEpoch: producerEpoch as ProducerEpoch,
     });

@@ -3,8 +3,15 @@ import { type Receipt } from '@tidemark/client';
 import { DeliveryHistory } from '../../src/clients/delivery-history.ts';
 
 const receipt = (partition: number, offset: number, topicId = 'first'): Receipt => ({
-  ...{ topic: 'orders', topicId, partition, offset, timestampMs: 0, leaderEpoch: 0 },
-  ...{ inSyncReplicas: [], onDisk: true, duplicate: false },
+  topic: 'orders',
+  topicId,
+  partition,
+  offset,
+  timestampMs: 0,
+  leaderEpoch: 0,
+  inSyncReplicas: [],
+  onDisk: true,
+  duplicate: false,
 });
 
 describe('DeliveryHistory', () => {

@@ -34,7 +34,11 @@ describe('QueueHistory with two records of the same key', () => {
   beforeEach(() => {
     found.length = 0;
     history = new QueueHistory({
-      ...{ topic: 'jobs', groupId: 'g', deliveryLimit: 4, isOrdered: true, keyOf: () => 'key' },
+      topic: 'jobs',
+      groupId: 'g',
+      deliveryLimit: 4,
+      isOrdered: true,
+      keyOf: () => 'key',
       report: (checker) => void found.push(checker),
       nowMs: () => nowMs,
     });

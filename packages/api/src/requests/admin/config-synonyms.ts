@@ -31,7 +31,10 @@ export function configSynonyms(
     const { descriptor, source } = entry;
     const name = (descriptor.brokerDefault ?? entry.name) as ConfigName<BrokerSpecs>;
     const at = (config: BrokerConfig): ConfigEntry => ({
-      ...{ name, value: config.shown(name), source: config.source(name), descriptor },
+      name,
+      value: config.shown(name),
+      source: config.source(name),
+      descriptor,
     });
     const overrides = source.kind === 'dynamic-topic' || source.kind === 'dynamic-group' ? [entry] : [];
     // Only topics or groups have these configs.

@@ -26,7 +26,8 @@ export const describeProducers = defineRequest({
         isFailure(producers)
           ? { topic, partition, error: failureDetail(producers) }
           : {
-              ...{ topic, partition },
+              topic,
+              partition,
               producers: Array.from(producers, (entry) => ({
                 producerId: entry.producerId,
                 producerEpoch: entry.epoch,

@@ -51,7 +51,9 @@ function resetOf({ metadata }: BrokerContext, { topic: name, partition, startOff
   if (topic?.partitions[partition] === undefined) return unknownPartition(name, partition);
   if (startOffset < 0) return failure('INVALID_REQUEST', `the start offset is ${startOffset}, below 0`);
   return {
-    ...{ topic: name as TopicName, topicId: topic.id, partition: partition as PartitionIndex },
+    topic: name as TopicName,
+    topicId: topic.id,
+    partition: partition as PartitionIndex,
     startOffset: startOffset as Offset,
   };
 }

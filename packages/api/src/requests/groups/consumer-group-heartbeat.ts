@@ -22,9 +22,15 @@ export const consumerGroupHeartbeat = defineRequest({
   ): Promise<ConsumerGroupHeartbeatResponse> {
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
     return memberHeartbeat(context, call, {
-      ...{ groupId: groupIdOf(request.groupId), memberId: memberIdOf(request.memberId), memberEpoch },
-      ...{ clientId, maxWaitMs, rack: rackId, rebalanceTimeoutMs },
-      ...{ topics: request.subscribedTopics?.names, pattern: request.subscribedPattern },
+      groupId: groupIdOf(request.groupId),
+      memberId: memberIdOf(request.memberId),
+      memberEpoch,
+      clientId,
+      maxWaitMs,
+      rack: rackId,
+      rebalanceTimeoutMs,
+      topics: request.subscribedTopics?.names,
+      pattern: request.subscribedPattern,
       instanceId: instanceIdOf(request.groupInstanceId),
       assignor: request.serverAssignor === '' ? undefined : request.serverAssignor,
       takesOver: request.takesOver,

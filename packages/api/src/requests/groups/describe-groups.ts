@@ -44,7 +44,11 @@ export const describeGroups = defineRequest({
 function descriptionAnswer(group: Described, nowMs: number): GroupDescription {
   const { groupId, type, state, stateTimestampMs, protocolType, protocol, generation, leader } = group;
   return {
-    ...{ groupId, type, state, stateTimestampMs, protocolType },
+    groupId,
+    type,
+    state,
+    stateTimestampMs,
+    protocolType,
     assignmentEpoch: group.targetEpoch ?? 0,
     protocolName: protocol ?? '',
     generationId: generation,
@@ -74,7 +78,9 @@ const consumerAnswer = (consumer: Consumer): DescribedConsumer => ({
 });
 
 const placeAnswer = ({ topic, topicId, partition }: OffsetPlace) => ({
-  ...{ topic, topicId: topicId ?? '', partition },
+  topic,
+  topicId: topicId ?? '',
+  partition,
 });
 
 const causes: Readonly<Record<Cause['type'], RebalanceCause>> = {

@@ -23,7 +23,9 @@ export const describeShareGroupOffsets = defineRequest({
     const offsets = described.offsets
       .filter(({ topic }) => authorizer.allows(caller, 'describe', 'topic', topic))
       .map(({ topic, topicId, partition, found }) => ({
-        ...{ topic, topicId, partition },
+        topic,
+        topicId,
+        partition,
         ...(found.ok
           ? { startOffset: found.startOffset, leaderEpoch: found.leaderEpoch, lag: found.lag }
           : { startOffset: -1, leaderEpoch: -1, lag: -1, error: failureDetail(found) }),

@@ -60,7 +60,10 @@ export const fetchOffsets = defineRequest({
 });
 
 const unstable = ({ topic, topicId, partition }: ServedOffset): CommittedOffset => ({
-  ...{ topic, topicId: topicId ?? '', partition, offset: -1 },
+  topic,
+  topicId: topicId ?? '',
+  partition,
+  offset: -1,
   error: failureDetail(failure('UNSTABLE_OFFSET_COMMIT')),
 });
 

@@ -29,7 +29,10 @@ export const joinGroup = defineRequest({
       clientHost: call.caller.host,
       protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata })),
       reason: reason === '' ? undefined : reason,
-      ...{ clientId, sessionTimeoutMs, rebalanceTimeoutMs, protocolType },
+      clientId,
+      sessionTimeoutMs,
+      rebalanceTimeoutMs,
+      protocolType,
     });
     if (!response.ok) {
       const { memberId = request.memberId } = response;

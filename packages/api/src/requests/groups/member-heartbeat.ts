@@ -27,19 +27,18 @@ export async function memberHeartbeat(
   if (denied !== undefined) return { error: failureDetail(deniedTopic(denied)), memberEpoch: 0 };
   const answer = asked<'consumerHeartbeat'>(context, call, {
     ...heartbeat,
-    ...{
-      type: 'consumerHeartbeat',
-      clientHost: call.caller.host,
-      principal: call.caller.principal,
-      mayDescribe,
-    },
+    type: 'consumerHeartbeat',
+    clientHost: call.caller.host,
+    principal: call.caller.principal,
+    mayDescribe,
   });
   call.onNextRequest?.(() => void context.groups.ask<'endWait'>({ type: 'endWait', groupId, memberId }));
   const response = await answer;
   if (!response.ok) return { error: failureDetail(response), memberEpoch: 0 };
   const { memberEpoch, heartbeatIntervalMs, assignment } = response;
   return {
-    ...{ memberEpoch, heartbeatIntervalMs },
+    memberEpoch,
+    heartbeatIntervalMs,
     assignment: assignment === undefined ? null : { partitions: placesOf(context, assignment) },
   };
 }
@@ -58,7 +57,8 @@ function placesOf({ metadata }: BrokerContext, keys: PartitionSet) {
     .map(parsePartitionKey)
     .sort((one, other) => one.partition - other.partition)
     .map(({ topicId, partition }: { topicId: string; partition: PartitionIndex }) => ({
-      ...{ topicId, partition },
+      topicId,
+      partition,
       topic: metadata.image.topicById(topicIdOf(topicId)!)?.name ?? '',
     }));
 }

@@ -18,17 +18,20 @@ export const shareGroupHeartbeat = defineRequest({
   ): Promise<ShareGroupHeartbeatResponse> {
     const topics = request.subscribedTopics?.names;
     return memberHeartbeat(context, call, {
-      ...{
-        isShare: true,
-        groupId: groupIdOf(groupId),
-        memberId: memberIdOf(memberId),
-        memberEpoch,
-        clientId,
-      },
-      ...{ rack: rackId, topics, maxWaitMs: request.maxWaitMs },
-      ...{ instanceId: undefined, pattern: undefined, assignor: undefined },
+      isShare: true,
+      groupId: groupIdOf(groupId),
+      memberId: memberIdOf(memberId),
+      memberEpoch,
+      clientId,
+      rack: rackId,
+      topics,
+      maxWaitMs: request.maxWaitMs,
+      instanceId: undefined,
+      pattern: undefined,
+      assignor: undefined,
       // Members own nothing exclusively, so they need not give up anything.
-      ...{ owned: NO_PARTITIONS, rebalanceTimeoutMs: topics === undefined ? undefined : 0 },
+      owned: NO_PARTITIONS,
+      rebalanceTimeoutMs: topics === undefined ? undefined : 0,
     });
   },
 });

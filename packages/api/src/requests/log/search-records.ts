@@ -48,8 +48,14 @@ export const searchRecords = defineRequest({
         giveBackWhenSent(context, call, page.foundBytes);
         const { records, nextOffset, searchedCount, searchedBytes, skippedBytes } = page;
         return {
-          ...{ topic, topicId, partition, nextOffset, searchedBytes, skippedBytes },
-          ...{ records: records.map(wireRecord), searchedRecords: searchedCount },
+          topic,
+          topicId,
+          partition,
+          nextOffset,
+          searchedBytes,
+          skippedBytes,
+          records: records.map(wireRecord),
+          searchedRecords: searchedCount,
         };
       },
     );
@@ -73,7 +79,10 @@ function accepted(
   const endOffset = checkOffset(request.endOffset, 'end_offset');
   if (isFailure(endOffset)) return endOffset;
   return {
-    ...{ address, fromOffset, endOffset, selectors },
+    address,
+    fromOffset,
+    endOffset,
+    selectors,
     maxRecords: maxRecords || DEFAULT_RECORDS,
     isolationLevel: isolationLevelOf(request.isolationLevel),
     isCancelled: () => call.isOver,
@@ -83,7 +92,8 @@ function accepted(
 /** Without the key or value if it is null. */
 export function wireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
   return {
-    ...{ offset, timestampMs },
+    offset,
+    timestampMs,
     ...(key === null ? {} : { key }),
     ...(value === null ? {} : { value }),
     headers: headers.map((header) =>

@@ -22,7 +22,10 @@ export const listRecurringRecords = defineRequest({
         const listed = await askSchedules(context, 'listRecurring', { destination }, { records: [] });
         if (isFailure(listed)) return listed;
         const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
-          ...{ name, cron: expression, timeZone, nextAtMs: dueMs },
+          name,
+          cron: expression,
+          timeZone,
+          nextAtMs: dueMs,
           owner: listed.owners?.[at] ?? '',
           pauseReason: listed.pauseReasons?.[at] ?? '',
         }));

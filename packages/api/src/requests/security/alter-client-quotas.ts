@@ -48,7 +48,8 @@ export const alterClientQuotas = defineRequest({
     const ips = alterations.map(({ ip = null }) => ip);
     const command = {
       type: 'alterClientQuotas',
-      ...{ alterations, validateOnly: request.validateOnly },
+      alterations,
+      validateOnly: request.validateOnly,
       // Controllers of earlier versions reject this field.
       ...(ips.some((ip) => ip !== null) && { ips }),
     } as const;

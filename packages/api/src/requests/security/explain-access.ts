@@ -21,7 +21,11 @@ export const explainAccess = defineRequest({
     { principal, host, operation, resourceType, resourceName }: ExplainAccessRequestOutput,
   ): Promise<ExplainAccessResponse> {
     const acl = filterOf({
-      ...{ principal, host, operation, resourceType, resourceName },
+      principal,
+      host,
+      operation,
+      resourceType,
+      resourceName,
       patternType: '',
       permission: '',
     });

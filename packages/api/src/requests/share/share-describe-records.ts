@@ -58,8 +58,13 @@ export const shareDescribeRecords = defineRequest({
         const { topic, topicId, partition } = wire;
         const { state, deliveryCount, member, remainingMs, pausedDeadLetters: paused } = found;
         return {
-          ...{ topic, topicId, partition, state: STATES[state], deliveryCount },
-          ...{ memberId: member ?? '', remainingMs: Math.ceil(remainingMs ?? 0) },
+          topic,
+          topicId,
+          partition,
+          state: STATES[state],
+          deliveryCount,
+          memberId: member ?? '',
+          remainingMs: Math.ceil(remainingMs ?? 0),
           ...(paused && { pausedDeadLetters: paused.count, deadLetterError: failureDetail(paused.error) }),
         };
       },

@@ -22,7 +22,10 @@ export const addOffsetsToTxn = defineRequest({
     const place = await offsetsPartition(context, request.groupId);
     if (isFailure(place)) return { error: failureDetail(place) };
     const answer = await asked<'addPartitions'>(context, call, {
-      ...{ type: 'addPartitions', ...producerOf(request), partitions: [place], clientVersion: 0 },
+      type: 'addPartitions',
+      ...producerOf(request),
+      partitions: [place],
+      clientVersion: 0,
     });
     return { error: answer.ok ? null : failureDetail(answer) };
   },

@@ -38,7 +38,10 @@ export const addPartitionsToTxn = defineRequest({
       return { results };
     }
     const answer = await asked<'addPartitions'>(context, call, {
-      ...{ type: 'addPartitions', ...producerOf(request), partitions, clientVersion: 0 },
+      type: 'addPartitions',
+      ...producerOf(request),
+      partitions,
+      clientVersion: 0,
     });
     const error = answer.ok ? null : failureDetail(answer);
     return { results: partitions.map((place) => ({ ...place, error })) };

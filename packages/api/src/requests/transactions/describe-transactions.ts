@@ -29,7 +29,12 @@ export const describeTransactions = defineRequest({
         const { transaction } = described;
         const { state, producerId, producerEpoch, timeoutMs, startTimestampMs, partitions } = transaction;
         return {
-          ...{ transactionalId, state, producerId, producerEpoch, timeoutMs, startTimestampMs },
+          transactionalId,
+          state,
+          producerId,
+          producerEpoch,
+          timeoutMs,
+          startTimestampMs,
           ...preparedTime(transaction),
           partitions: listPartitions(partitions).filter(({ topic }) =>
             authorizer.allows(caller, 'describe', 'topic', topic),

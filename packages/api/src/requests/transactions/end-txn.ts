@@ -11,7 +11,9 @@ export const endTxn = defineRequest({
   allow: onTransactionalId('write'),
   async handle(context: BrokerContext, request: EndTxnRequestOutput, call: Call): Promise<EndTxnResponse> {
     const answer = await asked<'endTransaction'>(context, call, {
-      ...{ type: 'endTransaction', ...producerOf(request), commit: request.commit },
+      type: 'endTransaction',
+      ...producerOf(request),
+      commit: request.commit,
       clientVersion: versionOf(request.transactionVersion),
     });
     if (!answer.ok) return { error: failureDetail(answer), producerId: -1, producerEpoch: -1 };

@@ -24,8 +24,11 @@ export const findTransactionCoordinators = defineRequest({
     const topic = await context.transactionsTopic.ensure(CREATION_MS);
     const coordinators = transactionalIds.map((transactionalId): TransactionCoordinator => {
       const refuse = (refused: Failure): TransactionCoordinator => ({
-        ...{ transactionalId, error: failureDetail(refused) },
-        ...{ nodeId: -1, host: '', port: -1 },
+        transactionalId,
+        error: failureDetail(refused),
+        nodeId: -1,
+        host: '',
+        port: -1,
       });
       if (isFailure(topic)) return refuse(topic);
       const broker = coordinatorOf(context.metadata.image, topic, transactionalId);

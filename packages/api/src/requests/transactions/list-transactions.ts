@@ -45,7 +45,9 @@ export const listTransactions = defineRequest({
       transactions: listed.transactions
         .filter(({ transaction }) => isMeant(transaction))
         .map(({ transactionalId, transaction }) => ({
-          ...{ transactionalId, producerId: transaction.producerId, state: transaction.state },
+          transactionalId,
+          producerId: transaction.producerId,
+          state: transaction.state,
           ...preparedTime(transaction),
           ...(isUnfinished(transaction) ? { startTimestampMs: transaction.startTimestampMs } : {}),
         })),

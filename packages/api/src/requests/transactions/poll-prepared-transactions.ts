@@ -35,7 +35,9 @@ export const pollPreparedTransactions = defineRequest({
     );
     return {
       transactions: asked.map(({ transactionalId, transaction }) => ({
-        ...{ transactionalId, producerId: transaction.producerId, producerEpoch: transaction.producerEpoch },
+        transactionalId,
+        producerId: transaction.producerId,
+        producerEpoch: transaction.producerEpoch,
         preparedTimestampMs: transaction.updateTimestampMs,
       })),
     };

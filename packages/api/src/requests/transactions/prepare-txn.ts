@@ -15,7 +15,8 @@ export const prepareTxn = defineRequest({
     call: Call,
   ): Promise<PrepareTxnResponse> {
     const answer = await asked<'prepareTransaction'>(context, call, {
-      ...{ type: 'prepareTransaction', ...producerOf(request) },
+      type: 'prepareTransaction',
+      ...producerOf(request),
     });
     return answer.ok ? {} : { error: failureDetail(answer) };
   },

@@ -35,13 +35,18 @@ export const txnOffsetCommit = defineRequest({
     if (refused !== undefined) return { error: failureDetail(refused) };
     const response = await askedGroup<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
-      ...{ groupId, producer: { producerId, producerEpoch } },
+      groupId,
+      producer: { producerId, producerEpoch },
       memberId: memberIdOf(request.memberId),
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
       offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
-        ...{ topic, topicId: topicIdOf(topicId), partition: partition as PartitionIndex },
-        ...{ offset, leaderEpoch: leaderEpoch ?? -1, metadata },
+        topic,
+        topicId: topicIdOf(topicId),
+        partition: partition as PartitionIndex,
+        offset,
+        leaderEpoch: leaderEpoch ?? -1,
+        metadata,
       })),
     });
     if (!response.ok) return { error: failureDetail(response) };

@@ -42,7 +42,8 @@ function withHint(error: TidemarkError, groupId: string): CommandFailure {
   const { message, exitCode, hint } = toCommandFailure(error);
   const settings = `list the settings of the group with \`tidemark group configs ${groupId}\``;
   return new CommandFailure(message, {
-    ...{ exitCode, cause: error },
+    exitCode,
+    cause: error,
     hint: error.error === 'INVALID_CONFIG' ? settings : hint,
   });
 }

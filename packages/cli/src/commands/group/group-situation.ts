@@ -62,8 +62,13 @@ async function shareRows(
   const offsets = await admin.shareGroupOffsets(groupId);
   const noMember = { memberId: '', clientId: '', clientHost: '', metadata: '' };
   const partitions = offsets.map(({ topic, partition, startOffset, lag }) => ({
-    ...{ topic, partition, startOffset, lag, ...noMember },
-    ...{ committedOffset: startOffset, endOffset: -1 },
+    topic,
+    partition,
+    startOffset,
+    lag,
+    ...noMember,
+    committedOffset: startOffset,
+    endOffset: -1,
   }));
   return { partitions, totalLag: partitions.reduce((sum, { lag }) => sum + Math.max(0, lag), 0) };
 }
@@ -123,7 +128,8 @@ async function blockedPartitions(
   const behind = rows.filter(({ lag }) => lag > 0);
   const positions = new Map(behind.map((row) => [nameOf(row), row.endOffset - row.lag]));
   const ends = behind.map(({ topic, partition, endOffset }) => ({
-    ...{ topic, partition },
+    topic,
+    partition,
     highWatermark: endOffset,
   }));
   const unstable = await unstablePartitions(admin, ends);

@@ -78,7 +78,9 @@ async function consumerProgress(
   if (committed === undefined && reader === undefined && !isSubscribed) return undefined;
   const committedOffset = committed?.offset ?? -1;
   return {
-    ...{ groupId, type: 'consumer', committedOffset },
+    groupId,
+    type: 'consumer',
+    committedOffset,
     state: committedOffset > offset ? 'passed' : 'pending',
     member: reader === undefined ? '' : memberName(reader),
   };
@@ -104,7 +106,10 @@ async function shareProgress(
   const member = members.find((each) => each.memberId === memberId);
   const isOver = state === 'archived' || state === 'passed';
   return {
-    ...{ groupId, type: 'share', state, deliveryCount },
+    groupId,
+    type: 'share',
+    state,
+    deliveryCount,
     member: member === undefined ? memberId : memberName(member),
     untilTimestampMs: state === 'acquired' || state === 'waiting' ? Date.now() + remainingMs : undefined,
     deadLetter: isOver ? await deadLetterOf(context, admin, groupId, record) : undefined,
@@ -112,7 +117,10 @@ async function shareProgress(
 }
 
 const withState = (state: ShareRecordInfo['state']): ShareRecordInfo => ({
-  ...{ state, deliveryCount: 0, memberId: '', remainingMs: 0 },
+  state,
+  deliveryCount: 0,
+  memberId: '',
+  remainingMs: 0,
 });
 
 /** Asks the leader only for records that the group may still have to process. */

@@ -41,7 +41,11 @@ function originOf({ topic, partition, offset }: RecordName, { record, batch, hig
   // Sequence numbers continue at 0 after 2^31 - 1.
   const sequence = (baseSequence + offset - baseOffset) % 2 ** 31;
   return {
-    ...{ topic, partition, offset, timestampMs: record.timestampMs, highWatermark },
+    topic,
+    partition,
+    offset,
+    timestampMs: record.timestampMs,
+    highWatermark,
     timestampType: batch.timestampType,
     leaderEpoch: batch.partitionLeaderEpoch,
     producer: producerId < 0 ? undefined : { producerId, producerEpoch, sequence },
@@ -59,6 +63,7 @@ function exchangeIn({ headers }: RecordView): RecordTrace['exchange'] {
 const copyOf =
   ({ offset }: RecordName) =>
   ({ brokerId, inSync, logEndOffset }: ReplicaInfo): RecordTrace['replicas'][number] => ({
-    ...{ brokerId, inSync },
+    brokerId,
+    inSync,
     hasRecord: logEndOffset > offset,
   });

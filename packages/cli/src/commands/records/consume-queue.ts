@@ -35,7 +35,8 @@ export async function consumeQueue(
   const limits = num < 500 ? { 'max.poll.records': num, 'share.acquire.mode': 'record_limit' } : {};
   const queue = new QueueConsumer({
     ...clientOptions(context.cluster, limits),
-    ...{ groupId, topics },
+    groupId,
+    topics,
     onLate: (_job, { detail }) => stderr.write(`${detail}; the record is delivered again\n`),
     onError: (error) => stderr.write(`${error instanceof Error ? error.message : String(error)}\n`),
   });

@@ -101,7 +101,10 @@ const recurringRow = ({
   pauseReason,
   ...partition
 }: RecurringRecord): Row => ({
-  ...{ record: `${nameOf(partition)}:${name}`, nextAtMs, cron, timeZone },
+  record: `${nameOf(partition)}:${name}`,
+  nextAtMs,
+  cron,
+  timeZone,
   owner,
   pauseReason,
 });
@@ -230,7 +233,11 @@ export async function repeatRecord(
   const nextAtMs = await withAdmin(context.cluster, (admin) =>
     admin.schedules.putRecurring({
       ...record,
-      ...{ cron, timeZone, headers, key: key ?? null, value: value ?? null },
+      cron,
+      timeZone,
+      headers,
+      key: key ?? null,
+      value: value ?? null,
     }),
   );
   context.io.stderr.write(`${text} will be delivered next at ${isoTime(nextAtMs)}\n`);

@@ -39,7 +39,9 @@ export async function unstablePartitions(
   if (stable === undefined) return [];
   const unstable = partitions
     .map(({ topic, partition, highWatermark }, at) => ({
-      ...{ topic, partition, highWatermark },
+      topic,
+      partition,
+      highWatermark,
       lastStableOffset: stable[at]!.offset,
     }))
     .filter(({ lastStableOffset, highWatermark }) => lastStableOffset < highWatermark);

@@ -14,7 +14,8 @@ export const alterConfigsHandler = serve(alterConfigs, {
         replace: true,
         expectedAbsent: [],
         changes: configs.map(({ name, value }) => ({
-          ...{ name, operation: 'CONFIG_OPERATION_UNSPECIFIED' as const },
+          name,
+          operation: 'CONFIG_OPERATION_UNSPECIFIED' as const,
           ...(value !== null && { value }),
         })),
       })),

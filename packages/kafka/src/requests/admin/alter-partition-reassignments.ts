@@ -42,7 +42,8 @@ export const alterPartitionReassignmentsHandler = serve(alterPartitionReassignme
       error: invalid,
     }));
     return {
-      ...{ allowReplicationFactorChange, ...errorOf(error) },
+      allowReplicationFactorChange,
+      ...errorOf(error),
       responses: partitionErrors(results).map(({ topic, partitions }) => ({
         name: topic,
         partitions: partitions.map(({ partition, ...outcome }) => ({

@@ -31,7 +31,8 @@ export const alterUserScramCredentialsHandler = serve(alterUserScramCredentials,
   },
   refuse: ({ deletions, upsertions }, error) => ({
     results: [...new Set([...deletions, ...upsertions].map(({ name }) => name))].map((user) => ({
-      ...{ user, ...errorOf(error) },
+      user,
+      ...errorOf(error),
     })),
   }),
 });

@@ -45,7 +45,8 @@ export const unsupported = ({ resourceType }: Resource, error: Problem): string 
 export const resourceResult = (resource: Resource, error: Problem) => ({
   errorCode: errorCode(error),
   errorMessage: unsupported(resource, error) ?? error?.message ?? null,
-  ...{ resourceType: resource.resourceType, resourceName: resource.resourceName },
+  resourceType: resource.resourceType,
+  resourceName: resource.resourceName,
 });
 
 const SOURCES: Readonly<Record<string, number>> = {
@@ -60,7 +61,14 @@ const DYNAMIC_DEFAULT_BROKER = 3;
 
 /** Kafka has no type for enums. */
 const TYPES: Readonly<Record<string, number>> = {
-  ...{ boolean: 1, string: 2, enum: 2, int: 3, long: 5, double: 6, list: 7, password: 9 },
+  boolean: 1,
+  string: 2,
+  enum: 2,
+  int: 3,
+  long: 5,
+  double: 6,
+  list: 7,
+  password: 9,
 };
 
 /** An entry as CreateTopics and DescribeConfigs return it. Sensitive values are null. */
@@ -74,7 +82,9 @@ export const configEntry = ({
   documentation = '',
   dynamicDefault = false,
 }: ConfigEntry) => ({
-  ...{ name, readOnly, documentation },
+  name,
+  readOnly,
+  documentation,
   value: sensitive ? null : value,
   configSource: dynamicDefault ? DYNAMIC_DEFAULT_BROKER : (SOURCES[source] ?? 0),
   isSensitive: sensitive,

@@ -9,14 +9,17 @@ export const createPartitionsHandler = serve(createPartitions, {
   async handle({ context, run, version }, { topics, timeoutMs, validateOnly }) {
     const { image } = context.metadata;
     const { results = [] } = await run(requests.createPartitions, {
-      ...{ timeoutMs, validateOnly },
+      timeoutMs,
+      validateOnly,
       topics: topics.map(({ name, count, assignments }) => {
         // Kafka's assignments have no partition numbers: they are those of the new partitions.
         const first = image.topicByName(name)?.partitions.length ?? 0;
         return {
-          ...{ name, totalCount: count },
+          name,
+          totalCount: count,
           assignments: (assignments ?? []).map(({ brokerIds }, at) => ({
-            ...{ partition: first + at, brokerIds: [...brokerIds] },
+            partition: first + at,
+            brokerIds: [...brokerIds],
           })),
         };
       }),

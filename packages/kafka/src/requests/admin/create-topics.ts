@@ -29,7 +29,10 @@ async function configsIn({ run }: KafkaCall, results: readonly CreateTopicResult
   const created = results.filter(({ error }) => error == null).map(({ name = '' }) => name);
   const resources = created.map((resourceName) => configResource({ resourceType: TOPIC, resourceName }));
   const described = await run(requests.describeConfigs, {
-    ...{ resources, keys: [], allowStale: false, includeSynonyms: false },
+    resources,
+    keys: [],
+    allowStale: false,
+    includeSynonyms: false,
   });
   return new Map(created.map((name, at) => [name, described.results![at]!]));
 }
@@ -53,7 +56,9 @@ export const createTopicsHandler = serve(createTopics, {
       topics: results.map(({ name = '', topicId = '', error, partitionCount, replicationFactor }) => {
         const configs = described?.get(name);
         return {
-          ...{ name, topicId, ...mutationError(error, call.version >= 6) },
+          name,
+          topicId,
+          ...mutationError(error, call.version >= 6),
           topicConfigErrorCode: errorCode(configs?.error),
           numPartitions: partitionCount ?? -1,
           replicationFactor: replicationFactor ?? -1,
@@ -64,7 +69,9 @@ export const createTopicsHandler = serve(createTopics, {
   },
   refuse: ({ topics }, error, version) => ({
     topics: topics.map(({ name }) => ({
-      ...{ name, topicId: '', ...mutationError(error, version >= 6) },
+      name,
+      topicId: '',
+      ...mutationError(error, version >= 6),
       configs: [],
     })),
   }),

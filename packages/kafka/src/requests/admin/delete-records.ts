@@ -11,7 +11,10 @@ export const deleteRecordsHandler = serve(deleteRecords, {
   async handle({ run }, { topics, timeoutMs }) {
     const named = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, offset }) => ({
-        ...{ topic: name, topicId: '', partition: partitionIndex, beforeOffset: offset },
+        topic: name,
+        topicId: '',
+        partition: partitionIndex,
+        beforeOffset: offset,
       })),
     );
     const partitions = lastOfEach(named, partitionKey);
@@ -27,7 +30,9 @@ export const deleteRecordsHandler = serve(deleteRecords, {
         outcomes,
         ({ topic = '' }) => topic,
         ({ partition = 0, error, logStartOffset = -1 }) => ({
-          ...{ partitionIndex: partition, lowWatermark: logStartOffset, errorCode: errorCode(error) },
+          partitionIndex: partition,
+          lowWatermark: logStartOffset,
+          errorCode: errorCode(error),
         }),
       ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),
     };
@@ -36,7 +41,9 @@ export const deleteRecordsHandler = serve(deleteRecords, {
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({
-        ...{ partitionIndex, lowWatermark: -1, errorCode: errorCode(error) },
+        partitionIndex,
+        lowWatermark: -1,
+        errorCode: errorCode(error),
       })),
     })),
   }),

@@ -20,13 +20,17 @@ export const deleteTopicsHandler = serve(deleteTopics, {
     const { results = [] } = await run(requests.deleteTopics, { topics: topicsOf(request), timeoutMs });
     return {
       responses: results.map(({ name = '', topicId = '', error }) => ({
-        ...{ name: nameOf(name), topicId, ...mutationError(error, version >= 5) },
+        name: nameOf(name),
+        topicId,
+        ...mutationError(error, version >= 5),
       })),
     };
   },
   refuse: (request, error, version) => ({
     responses: topicsOf(request).map(({ name, topicId }) => ({
-      ...{ name: nameOf(name), topicId, ...mutationError(error, version >= 5) },
+      name: nameOf(name),
+      topicId,
+      ...mutationError(error, version >= 5),
     })),
   }),
 });

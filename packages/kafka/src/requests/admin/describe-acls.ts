@@ -20,8 +20,10 @@ export const describeAclsHandler = serve(describeAcls, {
     return {
       ...errorOf(error),
       resources: resources.map(({ first, partitions }) => ({
-        ...{ resourceType: first.resourceType, resourceName: first.resourceName },
-        ...{ patternType: first.patternType, acls: partitions },
+        resourceType: first.resourceType,
+        resourceName: first.resourceName,
+        patternType: first.patternType,
+        acls: partitions,
       })),
     };
   },

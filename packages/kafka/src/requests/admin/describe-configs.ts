@@ -19,7 +19,10 @@ export const describeConfigsHandler = serve(describeConfigs, {
   async handle({ run }, { resources, includeSynonyms, includeDocumentation }) {
     const wanted = lastOfEach(resources, keyOf);
     const { results = [] } = await run(requests.describeConfigs, {
-      ...{ resources: wanted.map(configResource), keys: [], allowStale: false, includeSynonyms },
+      resources: wanted.map(configResource),
+      keys: [],
+      allowStale: false,
+      includeSynonyms,
     });
     const described = new Map(wanted.map((resource, at) => [keyOf(resource), results[at]!]));
     const mentions = distinct(resources, (each) => JSON.stringify([keyOf(each), each.configurationKeys]));

@@ -16,14 +16,21 @@ export const describeLogDirsHandler = serve(describeLogDirs, {
       replicas.filter(({ topic = '', partition = 0, error }) => error == null && isAsked(topic, partition)),
       ({ topic = '' }) => topic,
       ({ partition = 0, sizeBytes = 0, lag = 0 }) => ({
-        ...{ partitionIndex: partition, partitionSize: sizeBytes, offsetLag: lag, isFutureKey: false },
+        partitionIndex: partition,
+        partitionSize: sizeBytes,
+        offsetLag: lag,
+        isFutureKey: false,
       }),
     );
     return {
       errorCode: 0,
       // A broker has a single log directory.
       results: logDirs.slice(0, 1).map(({ path = '', error, totalBytes = -1, usableBytes = -1 }) => ({
-        ...{ errorCode: errorCode(error), logDir: path, totalBytes, usableBytes, isCordoned: false },
+        errorCode: errorCode(error),
+        logDir: path,
+        totalBytes,
+        usableBytes,
+        isCordoned: false,
         topics: held.map(({ topic, partitions }) => ({ name: topic, partitions })),
       })),
     };

@@ -38,7 +38,9 @@ export const describeProducersHandler = serve(describeProducers, {
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => ({
-        ...{ partitionIndex, ...errorOf(error), activeProducers: [] },
+        partitionIndex,
+        ...errorOf(error),
+        activeProducers: [],
       })),
     })),
   }),

@@ -13,7 +13,10 @@ const replicaAnswer = (replica: QuorumReplica, wallMs: number) => {
   const { nodeId = -1, directoryId = '', matchOffset = -1, lastContactMs = -1, lag = -1 } = replica;
   const lastFetchTimestamp = lastContactMs < 0 ? -1 : wallMs - lastContactMs;
   return {
-    ...{ replicaId: nodeId, replicaDirectoryId: directoryId, logEndOffset: matchOffset, lastFetchTimestamp },
+    replicaId: nodeId,
+    replicaDirectoryId: directoryId,
+    logEndOffset: matchOffset,
+    lastFetchTimestamp,
     lastCaughtUpTimestamp: lag === 0 ? lastFetchTimestamp : -1,
   };
 };
@@ -26,13 +29,19 @@ export const describeQuorumHandler = serve(describeQuorum, {
     const wallMs = context.clock.wallMs();
     const log = {
       ...errorOf(undefined),
-      ...{ leaderId, leaderEpoch: term, highWatermark: commitOffset },
+      leaderId,
+      leaderEpoch: term,
+      highWatermark: commitOffset,
       currentVoters: voters.map((voter) => replicaAnswer(voter, wallMs)),
       observers: observers.map((observer) => replicaAnswer(observer, wallMs)),
     };
     const unknown = {
       ...errorOf(errorTable.UNKNOWN_TOPIC_OR_PARTITION),
-      ...{ leaderId: -1, leaderEpoch: -1, highWatermark: -1, currentVoters: [], observers: [] },
+      leaderId: -1,
+      leaderEpoch: -1,
+      highWatermark: -1,
+      currentVoters: [],
+      observers: [],
     };
     return {
       ...errorOf(undefined),
@@ -44,7 +53,8 @@ export const describeQuorumHandler = serve(describeQuorum, {
         })),
       })),
       nodes: voters.map(({ nodeId = -1, host = '', port = 0 }) => ({
-        ...{ nodeId, listeners: [{ name: 'PEER', host, port }] },
+        nodeId,
+        listeners: [{ name: 'PEER', host, port }],
       })),
     };
   },

@@ -15,7 +15,9 @@ type Partition = NonNullable<TopicMetadata['partitions']>[number];
 
 const partitionAnswer = ({ partition = 0, leaderId = -1, leaderEpoch = -1, ...rest }: Partition) => ({
   errorCode: leaderId === -1 ? errorTable.LEADER_NOT_AVAILABLE.code : 0,
-  ...{ partitionIndex: partition, leaderId, leaderEpoch },
+  partitionIndex: partition,
+  leaderId,
+  leaderEpoch,
   replicaNodes: rest.replicas ?? [],
   isrNodes: rest.inSyncReplicas ?? [],
   eligibleLeaderReplicas: rest.eligibleLeaderReplicas ?? [],
@@ -60,7 +62,10 @@ export const describeTopicPartitionsHandler = serve(describeTopicPartitions, {
       const page = partitions.slice(first, first + left);
       left -= page.length;
       topics.push({
-        ...{ errorCode: errorCode(error), name, topicId, isInternal: internal },
+        errorCode: errorCode(error),
+        name,
+        topicId,
+        isInternal: internal,
         partitions: page.map(partitionAnswer),
         topicAuthorizedOperations:
           error == null ? authorizedOperations(context, caller, 'topic', name) : NOT_ASKED,
@@ -74,7 +79,11 @@ export const describeTopicPartitionsHandler = serve(describeTopicPartitions, {
   },
   refuse: ({ topics }, error) => ({
     topics: topics.map(({ name }) => ({
-      ...{ errorCode: errorCode(error), name, topicId: '', isInternal: false, partitions: [] },
+      errorCode: errorCode(error),
+      name,
+      topicId: '',
+      isInternal: false,
+      partitions: [],
     })),
   }),
 });

@@ -17,7 +17,8 @@ export const describeUserScramCredentialsHandler = serve(describeUserScramCreden
   async handle({ run }, { users }) {
     const asked = [...new Set((users ?? []).map(({ name }) => name))];
     const { error, credentials = [] } = await run(requests.describeScramCredentials, {
-      ...{ users: asked, includeSalts: false },
+      users: asked,
+      includeSalts: false,
     });
     if (error != null) return { ...errorOf(error), results: [] };
     const found = byTopic(
@@ -30,7 +31,9 @@ export const describeUserScramCredentialsHandler = serve(describeUserScramCreden
       ...errorOf(undefined),
       results: [
         ...found.map(({ topic, partitions }) => ({
-          ...{ user: topic, ...errorOf(undefined), credentialInfos: partitions },
+          user: topic,
+          ...errorOf(undefined),
+          credentialInfos: partitions,
         })),
         ...missing.map((user) => ({ user, ...unknown(user), credentialInfos: [] })),
       ],

@@ -30,7 +30,8 @@ export const electLeadersHandler = serve(electLeaders, {
     }
     const { error, results = [] } = await run(requests.electLeaders, {
       type: TYPES[request.electionType] ?? 'ELECTION_TYPE_UNSPECIFIED',
-      ...{ partitions, timeoutMs: request.timeoutMs },
+      partitions,
+      timeoutMs: request.timeoutMs,
     });
     const failed = error == null ? results : partitions.map((each) => ({ ...each, error }));
     return {

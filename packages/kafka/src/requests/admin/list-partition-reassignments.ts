@@ -13,13 +13,18 @@ export const listPartitionReassignmentsHandler = serve(listPartitionReassignment
     // Without partitions, `api` lists all reassignments.
     if (topics !== null && partitions.length === 0) return { ...errorOf(undefined), topics: [] };
     const { error, reassignments = [] } = await run(requests.listPartitionReassignments, {
-      ...{ partitions, timeoutMs, allowStale: false },
+      partitions,
+      timeoutMs,
+      allowStale: false,
     });
     const moves = byTopic(
       reassignments,
       ({ topic = '' }) => topic,
       ({ partition = 0, replicas = [], addingReplicas = [], removingReplicas = [] }) => ({
-        ...{ partitionIndex: partition, replicas, addingReplicas, removingReplicas },
+        partitionIndex: partition,
+        replicas,
+        addingReplicas,
+        removingReplicas,
       }),
     );
     return {

@@ -23,7 +23,9 @@ export function assignmentAnswer(partitions: readonly GroupPartition[] = []) {
   );
   return {
     topicPartitions: topics.map(({ topic, first, partitions: indexes }) => ({
-      ...{ topicId: topic, topicName: first.topic ?? '', partitions: indexes },
+      topicId: topic,
+      topicName: first.topic ?? '',
+      partitions: indexes,
     })),
   };
 }
@@ -32,7 +34,10 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', ...member
   const { memberEpoch = 0, rackId, subscribedTopics, subscribedPattern, classic } = member.consumer ?? {};
   return {
     // Kafka has a slash before the address, which tools remove.
-    ...{ memberId, memberEpoch, clientId, clientHost: `/${clientHost}` },
+    memberId,
+    memberEpoch,
+    clientId,
+    clientHost: `/${clientHost}`,
     instanceId: member.groupInstanceId || null,
     rackId: rackId || null,
     subscribedTopicNames: subscribedTopics ?? [],
@@ -45,7 +50,9 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', ...member
 
 function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
   return {
-    ...{ groupId, errorCode: errorCode(error), errorMessage: error?.message ?? null },
+    groupId,
+    errorCode: errorCode(error),
+    errorMessage: error?.message ?? null,
     groupState: group.state ?? '',
     groupEpoch: group.generationId ?? 0,
     assignmentEpoch: group.assignmentEpoch ?? 0,

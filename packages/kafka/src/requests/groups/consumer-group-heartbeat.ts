@@ -22,7 +22,11 @@ export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
     );
     const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'consumer'));
     const response = await run(requests.consumerGroupHeartbeat, {
-      ...{ groupId, memberId, memberEpoch, clientId: caller.clientId, maxWaitMs: patience.maxWaitMs },
+      groupId,
+      memberId,
+      memberEpoch,
+      clientId: caller.clientId,
+      maxWaitMs: patience.maxWaitMs,
       takesOver: false,
       groupInstanceId: request.instanceId ?? '',
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },

@@ -26,7 +26,9 @@ function descriptionAnswer({ groupId = '', error, ...group }: GroupDescription, 
     protocolData: isStable ? protocolName : '',
     members: members.map(({ memberId = '', groupInstanceId, clientId = '', clientHost = '', ...member }) => ({
       // Kafka has a slash before the address, which tools remove.
-      ...{ memberId, clientId, clientHost: `/${clientHost}` },
+      memberId,
+      clientId,
+      clientHost: `/${clientHost}`,
       groupInstanceId: groupInstanceId || null,
       memberMetadata: (isStable ? member.metadata : undefined) ?? NO_BYTES,
       memberAssignment: member.assignment ?? NO_BYTES,

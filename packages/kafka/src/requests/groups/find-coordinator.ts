@@ -16,7 +16,10 @@ const keysOf = ({ key, coordinatorKeys }: Request, version: number): readonly st
   version < 4 ? [key] : coordinatorKeys;
 
 const notFound = (key: string, error: WireError) => ({
-  ...{ key, nodeId: -1, host: '', port: -1 },
+  key,
+  nodeId: -1,
+  host: '',
+  port: -1,
   errorCode: errorCode(error),
   errorMessage: error.message,
 });

@@ -48,7 +48,9 @@ export function heartbeatAnswer(
     ({ partition = 0 }) => partition,
   );
   return {
-    ...{ errorCode: 0, memberId, memberEpoch },
+    errorCode: 0,
+    memberId,
+    memberEpoch,
     heartbeatIntervalMs: Math.max(minIntervalMs, heartbeatIntervalMs),
     assignment:
       assignment == null
@@ -58,5 +60,8 @@ export function heartbeatAnswer(
 }
 
 export const heartbeatRefusal = (error: WireError) => ({
-  ...{ errorCode: errorCode(error), errorMessage: error.message, memberEpoch: 0, heartbeatIntervalMs: 0 },
+  errorCode: errorCode(error),
+  errorMessage: error.message,
+  memberEpoch: 0,
+  heartbeatIntervalMs: 0,
 });

@@ -8,7 +8,9 @@ import { errorCode, serve } from '../../server/handler.ts';
 export const heartbeatHandler = serve(heartbeat, {
   async handle({ run }, { groupId, generationId, memberId, groupInstanceId }) {
     const { error } = await run(requests.heartbeat, {
-      ...{ groupId, generationId, memberId },
+      groupId,
+      generationId,
+      memberId,
       groupInstanceId: groupInstanceId ?? '',
     });
     const code = errorCode(error);

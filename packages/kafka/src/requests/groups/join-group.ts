@@ -43,6 +43,10 @@ export const joinGroupHandler = serve(joinGroup, {
   },
   refuse: ({ memberId }, error) => ({
     errorCode: errorCode(error),
-    ...{ protocolName: null, leader: '', skipAssignment: false, memberId, members: [] },
+    protocolName: null,
+    leader: '',
+    skipAssignment: false,
+    memberId,
+    members: [],
   }),
 });

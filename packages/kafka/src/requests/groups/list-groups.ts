@@ -16,7 +16,10 @@ export const listGroupsHandler = serve(listGroups, {
       groups: groups
         .filter(({ state = '', type = '' }) => passes(statesFilter, state) && passes(typesFilter, type))
         .map(({ groupId = '', protocolType = '', state = '', type = '' }) => ({
-          ...{ groupId, protocolType, groupState: state, groupType: type },
+          groupId,
+          protocolType,
+          groupState: state,
+          groupType: type,
         })),
     };
   },

@@ -36,8 +36,11 @@ export const offsetCommitHandler = serve(offsetCommit, {
       ...(retentionTimeMs === DEFAULT_RETENTION ? {} : { retentionMs: retentionTimeMs }),
       offsets: topics.flatMap(({ name, topicId, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
-          ...{ topic: name, topicId, partition: partitionIndex },
-          ...{ offset: committedOffset, leaderEpoch: Math.max(-1, committedLeaderEpoch) },
+          topic: name,
+          topicId,
+          partition: partitionIndex,
+          offset: committedOffset,
+          leaderEpoch: Math.max(-1, committedLeaderEpoch),
           metadata: committedMetadata ?? '',
         })),
       ),

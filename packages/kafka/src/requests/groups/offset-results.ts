@@ -19,7 +19,8 @@ interface Results {
 export function topicResults(topics: readonly Topic[], { error, results = [] }: Results) {
   let next = 0;
   return topics.map(({ name, topicId = '', partitions }) => ({
-    ...{ name, topicId },
+    name,
+    topicId,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
       errorCode: errorCode(error ?? results[next++]?.error),

@@ -12,14 +12,21 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', consumer 
   const { memberEpoch = 0, rackId, subscribedTopics = [], assigned } = consumer ?? {};
   return {
     // Kafka has a slash before the address, which tools remove.
-    ...{ memberId, memberEpoch, clientId, clientHost: `/${clientHost}`, rackId: rackId || null },
-    ...{ subscribedTopicNames: subscribedTopics, assignment: assignmentAnswer(assigned) },
+    memberId,
+    memberEpoch,
+    clientId,
+    clientHost: `/${clientHost}`,
+    rackId: rackId || null,
+    subscribedTopicNames: subscribedTopics,
+    assignment: assignmentAnswer(assigned),
   };
 }
 
 function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
   return {
-    ...{ groupId, errorCode: errorCode(error), errorMessage: error?.message ?? null },
+    groupId,
+    errorCode: errorCode(error),
+    errorMessage: error?.message ?? null,
     groupState: group.state ?? '',
     groupEpoch: group.generationId ?? 0,
     assignmentEpoch: group.assignmentEpoch ?? 0,

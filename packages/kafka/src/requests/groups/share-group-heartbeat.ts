@@ -13,7 +13,11 @@ export const shareGroupHeartbeatHandler = serve(shareGroupHeartbeat, {
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
     const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'share'));
     const response = await run(requests.shareGroupHeartbeat, {
-      ...{ groupId, memberId, memberEpoch, clientId: caller.clientId, maxWaitMs: patience.maxWaitMs },
+      groupId,
+      memberId,
+      memberEpoch,
+      clientId: caller.clientId,
+      maxWaitMs: patience.maxWaitMs,
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
       ...(rackId === null ? {} : { rackId }),
     });

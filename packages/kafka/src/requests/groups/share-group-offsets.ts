@@ -12,7 +12,8 @@ import { lastOfEach, partitionKey } from '../repeats.ts';
 type DescribedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number];
 
 const status = (error: Partial<WireError> | null | undefined) => ({
-  ...{ errorCode: errorCode(error), errorMessage: error?.message ?? null },
+  errorCode: errorCode(error),
+  errorMessage: error?.message ?? null,
 });
 
 /** Kafka describes partitions that the group does not read with the offset -1. */
@@ -32,7 +33,9 @@ function wantedOffsets(
   return topics.flatMap(({ topicName, partitions }) =>
     partitions.map((partition) => ({
       ...(known.get(`${topicName}:${partition}`) ?? NO_OFFSET),
-      ...{ topic: topicName, topicId: topicIdOf(topicName), partition },
+      topic: topicName,
+      topicId: topicIdOf(topicName),
+      partition,
     })),
   );
 }
@@ -42,10 +45,16 @@ const topicAnswers = (offsets: readonly ShareGroupOffset[]) =>
     offsets,
     ({ topic = '' }) => topic,
     ({ partition = 0, startOffset = 0, leaderEpoch = 0, lag = 0, error }) => ({
-      ...{ partitionIndex: partition, startOffset, leaderEpoch, lag, ...status(error) },
+      partitionIndex: partition,
+      startOffset,
+      leaderEpoch,
+      lag,
+      ...status(error),
     }),
   ).map(({ topic, first, partitions }) => ({
-    ...{ topicName: topic, topicId: first.topicId ?? '', partitions },
+    topicName: topic,
+    topicId: first.topicId ?? '',
+    partitions,
   }));
 
 export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets, {
@@ -90,7 +99,9 @@ export const alterShareGroupOffsetsHandler = serve(alterShareGroupOffsets, {
     return {
       ...status(error),
       responses: answers.map(({ topic, partitions }) => ({
-        ...{ topicName: topic, topicId: context.metadata.image.topicByName(topic)?.id ?? '', partitions },
+        topicName: topic,
+        topicId: context.metadata.image.topicByName(topic)?.id ?? '',
+        partitions,
       })),
     };
   },
@@ -106,7 +117,8 @@ export const deleteShareGroupOffsetsHandler = serve(deleteShareGroupOffsets, {
     return {
       ...status(error),
       responses: results.map(({ topic = '', error: failed }) => ({
-        ...{ topicName: topic, topicId: context.metadata.image.topicByName(topic)?.id ?? '' },
+        topicName: topic,
+        topicId: context.metadata.image.topicByName(topic)?.id ?? '',
         ...status(failed),
       })),
     };

@@ -16,7 +16,9 @@ export const syncGroupHandler = serve(syncGroup, {
       return { errorCode: INCONSISTENT_GROUP_PROTOCOL.code, assignment: NO_BYTES };
     }
     const synced = await run(requests.syncGroup, {
-      ...{ groupId, generationId, memberId },
+      groupId,
+      generationId,
+      memberId,
       groupInstanceId: request.groupInstanceId ?? '',
       protocolType: protocolType ?? '',
       protocolName: protocolName ?? '',

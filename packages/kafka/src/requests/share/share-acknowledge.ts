@@ -37,6 +37,8 @@ export const shareAcknowledgeHandler = serve(shareAcknowledge, {
     };
   },
   refuse: (_request, error) => ({
-    ...{ ...NOTHING, errorCode: errorCode(error), errorMessage: error.message },
+    ...NOTHING,
+    errorCode: errorCode(error),
+    errorMessage: error.message,
   }),
 });

@@ -64,7 +64,9 @@ export const shareFetchHandler = serve(shareFetch, {
     }
     if (request.shareSessionEpoch === 0) await checkMember(call, member);
     const begun = shareSessions.fetch(connection, {
-      ...{ ...member, principal: caller.principal, epoch: request.shareSessionEpoch },
+      ...member,
+      principal: caller.principal,
+      epoch: request.shareSessionEpoch,
       added: request.topics.flatMap(({ topicId, partitions }) =>
         partitions.map(({ partitionIndex: partition }) => ({ topic: '', topicId, partition })),
       ),
@@ -86,14 +88,17 @@ export const shareFetchHandler = serve(shareFetch, {
       (result) => partitionAnswer(result, request.batchSize),
     );
     return {
-      ...{ ...NOTHING, throttleTimeMs: fetched.throttleMs ?? 0 },
+      ...NOTHING,
+      throttleTimeMs: fetched.throttleMs ?? 0,
       acquisitionLockTimeoutMs: context.sharePartitions.lockMs(member.groupId),
       responses: topics.map(({ topic, partitions }) => ({ topicId: topic, partitions })),
       nodeEndpoints: leaderEndpoints(context, results),
     };
   },
   refuse: (_request, error) => ({
-    ...{ ...NOTHING, errorCode: errorCode(error), errorMessage: error.message },
+    ...NOTHING,
+    errorCode: errorCode(error),
+    errorMessage: error.message,
   }),
 });
 
@@ -111,7 +116,12 @@ async function fetch(
   // A client that only renews its locks asks for no records.
   if (partitions.length === 0 || maxBytes <= 0 || maxRecords <= 0) return NO_RECORDS;
   return run(requests.shareFetch, {
-    ...{ groupId, memberId, partitions: [...partitions], maxWaitMs, maxBytes, maxRecords },
+    groupId,
+    memberId,
+    partitions: [...partitions],
+    maxWaitMs,
+    maxBytes,
+    maxRecords,
     minBytes: Math.max(0, request.minBytes),
     exact: request.shareAcquireMode === RECORD_LIMIT,
     // Kafka's clients give up what they have received from an earlier leader.

@@ -51,7 +51,8 @@ const addAsBroker: RequestDefinition<BrokerContext, Pick<Request, 'transactions'
 
 async function resultsOf({ transactions, metadata }: BrokerContext, request: Transaction): Promise<Results> {
   const partitions = partitionsOf(request.topics).map(({ topic, partition }) => ({
-    ...{ topic, partition: partition as PartitionIndex },
+    topic,
+    partition: partition as PartitionIndex,
   }));
   // The coordinator could never write the marker for a partition that does not exist.
   const exist = partitions.map(
@@ -87,7 +88,8 @@ export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, {
       const { transactions } = await run(addAsBroker, request);
       return {
         resultsByTransaction: request.transactions.map(({ transactionalId, topics }, at) => ({
-          ...{ transactionalId, topicResults: topicResults(topics, transactions[at]!, version) },
+          transactionalId,
+          topicResults: topicResults(topics, transactions[at]!, version),
         })),
       };
     }

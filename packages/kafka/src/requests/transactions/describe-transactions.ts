@@ -6,8 +6,12 @@ import { kafkaState } from './list-transactions.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 
 const UNKNOWN = {
-  ...{ transactionState: '', transactionTimeoutMs: 0, transactionStartTimeMs: 0 },
-  ...{ producerId: 0, producerEpoch: 0, topics: [] },
+  transactionState: '',
+  transactionTimeoutMs: 0,
+  transactionStartTimeMs: 0,
+  producerId: 0,
+  producerEpoch: 0,
+  topics: [],
 };
 
 export const describeTransactionsHandler = serve(describeTransactions, {
@@ -25,10 +29,13 @@ export const describeTransactionsHandler = serve(describeTransactions, {
           ({ partition = 0 }) => partition,
         );
         return {
-          ...{ transactionalId, errorCode: 0, transactionState: kafkaState(described.state ?? '') },
+          transactionalId,
+          errorCode: 0,
+          transactionState: kafkaState(described.state ?? ''),
           transactionTimeoutMs: described.timeoutMs ?? 0,
           transactionStartTimeMs: described.startTimestampMs ?? -1,
-          ...{ producerId: described.producerId ?? -1, producerEpoch: described.producerEpoch ?? -1 },
+          producerId: described.producerId ?? -1,
+          producerEpoch: described.producerEpoch ?? -1,
           topics: topics.map(({ topic, partitions: indexes }) => ({ topic, partitions: indexes })),
         };
       }),
@@ -36,7 +43,9 @@ export const describeTransactionsHandler = serve(describeTransactions, {
   },
   refuse: ({ transactionalIds }, error) => ({
     transactionStates: transactionalIds.map((transactionalId) => ({
-      ...{ ...UNKNOWN, transactionalId, errorCode: errorCode(error) },
+      ...UNKNOWN,
+      transactionalId,
+      errorCode: errorCode(error),
     })),
   }),
 });

@@ -32,13 +32,18 @@ export const listTransactionsHandler = serve(listTransactions, {
       minDurationMs: Math.max(0, durationFilter),
     });
     return {
-      ...{ errorCode: errorCode(error), unknownStateFilters },
+      errorCode: errorCode(error),
+      unknownStateFilters,
       transactionStates: transactions.map(({ transactionalId = '', producerId = -1, state = '' }) => ({
-        ...{ transactionalId, producerId, transactionState: kafkaState(state) },
+        transactionalId,
+        producerId,
+        transactionState: kafkaState(state),
       })),
     };
   },
   refuse: (_request, error) => ({
-    ...{ errorCode: errorCode(error), unknownStateFilters: [], transactionStates: [] },
+    errorCode: errorCode(error),
+    unknownStateFilters: [],
+    transactionStates: [],
   }),
 });

@@ -32,8 +32,11 @@ export const txnOffsetCommitHandler = serve(txnOffsetCommit, {
       transactionVersion: version >= 5 ? 2 : 0,
       offsets: topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
-          ...{ topic: name, topicId: '', partition: partitionIndex },
-          ...{ offset: committedOffset, leaderEpoch: committedLeaderEpoch },
+          topic: name,
+          topicId: '',
+          partition: partitionIndex,
+          offset: committedOffset,
+          leaderEpoch: committedLeaderEpoch,
           metadata: committedMetadata ?? '',
         })),
       ),

@@ -95,7 +95,8 @@ const response = (markers: readonly Marker[], errorOf: (marker: number) => Error
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => ({
-        ...{ partitionIndex, errorCode: errorOf(at)(name, partitionIndex) },
+        partitionIndex,
+        errorCode: errorOf(at)(name, partitionIndex),
       })),
     })),
   })),

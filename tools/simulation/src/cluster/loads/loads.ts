@@ -58,7 +58,10 @@ export function drawLoads(prng: SimPrng, share: ClientShare): Loads {
   // The other workloads would cause most of the events without checking more than other runs do.
   const records = {
     ...loads.records,
-    ...{ partitions: 1, producersPerPartition: 1, weakPartitions: 0, pauseMs: 200 },
+    partitions: 1,
+    producersPerPartition: 1,
+    weakPartitions: 0,
+    pauseMs: 200,
   };
   /** Half of the runs with production clients have a job, independently of the other jobs. */
   const drawJob = <T>(job: ClientJob, draw: (prng: SimPrng) => T): T | undefined => {
@@ -69,7 +72,9 @@ export function drawLoads(prng: SimPrng, share: ClientShare): Loads {
   const copies = drawJob('copies', drawCopies);
   const protocol = (['classic', 'consumer', 'consumer', 'both'] as const)[prng.fork('protocol').below(4)]!;
   return {
-    ...{ ...loads, records, groups: { ...loads.groups, groups: 0 } },
+    ...loads,
+    records,
+    groups: { ...loads.groups, groups: 0 },
     ...(only === 'all' ? { commands: { ...loads.commands, ...FEW_COMMANDS }, upkeep: undefined } : {}),
     clients: {
       ...(only === undefined ? clients : { ...clients, topics: 0 }),

@@ -55,7 +55,11 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
   const joined = new Promise<ProductionNode>((resolve) => (join = resolve));
   const opening = openNode(
     {
-      ...{ clock, prng, disk, codecs, failure },
+      clock,
+      prng,
+      disk,
+      codecs,
+      failure,
       // Simulated batches are small. On every second node, many of them count as large.
       batchWorker: new SimBatchWorker(clock, self.nodeId % 2 === 0 ? 256 : DEFAULT_INLINE_BYTES),
       directory: `node-${self.nodeId}`,
