@@ -183,6 +183,12 @@ export class BufferLease {
     while (this.#retained !== undefined && this.#retained.length > 0) releaseBytes(this.#retained.pop()!);
   }
 
+  /** Like `clear`, for bytes that the operating system may still use: their buffers are not reused. */
+  abandon(): void {
+    for (const bytes of this.#retained ?? []) unpoolBytes(bytes);
+    this.clear();
+  }
+
   /** Idempotent. */
   release(): void {
     this.clear();

@@ -52,11 +52,24 @@ describe('the messages of a Kafka connection', () => {
     expect(frames.heldBytes).to.be.within(10, 1_000);
   });
 
+  it('count the whole pooled buffer, also while they wait', () => {
+    for (const isWaiting of [false, true]) {
+      const pool = new BufferPool();
+      releaseBytes(pool.acquire(65_536));
+      const frames = new Frames(1_000_000, pool);
+      frames.add(Buffer.concat([lengthOf(40_001), Buffer.alloc(40_000)]), isWaiting);
+      expect(frames.heldBytes).to.be.at.least(65_536);
+    }
+  });
+
   it('get their whole buffer at once only after a message of a similar size', () => {
     const frames = new Frames(1_000_000);
     const sent = Buffer.concat([lengthOf(1_000_000), Buffer.alloc(1_000_000)]);
     frames.add(sent.subarray(0, 20_000));
-    expect(frames.heldBytes).to.be.below(40_000);
+    expect(frames.heldBytes).to.be.below(
+      40_000 * 2 ** 0.25,
+      'twice the received bytes, rounded up to a size of the pool',
+    );
     frames.add(sent.subarray(20_000));
     releaseBytes(frames.next()!);
     frames.add(sent.subarray(0, 20_000));

@@ -26,6 +26,9 @@ const produceOf = (value: string): Buffer =>
     topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records: batchOf([value]) }] }],
   });
 
+/** The memory of 20,000 received bytes. */
+const ARRIVED_BYTES = new BufferPool().acquire(20_000).buffer.byteLength;
+
 describe('the memory of waiting Kafka requests', () => {
   let broker: TestBroker;
   let context: BrokerContext;
@@ -83,7 +86,7 @@ describe('the memory of waiting Kafka requests', () => {
     const { connection, received, receive, answered } = connect();
     connection.pause();
     receive(large.subarray(0, 20_000));
-    expect(received.usedBytes).to.be.within(20_000, 21_000);
+    expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
     connection.resume();
     receive(large.subarray(20_000));
     expect(errorCodeOf(await answered)).to.equal(0);
@@ -92,7 +95,7 @@ describe('the memory of waiting Kafka requests', () => {
   it('is only what has arrived behind a request that is being handled', () => {
     const { received, receive } = connect();
     receive(Buffer.concat([encoded(apiVersions, 0, {}), large.subarray(0, 20_000)]));
-    expect(received.usedBytes).to.be.within(20_000, 21_000);
+    expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
   });
 
   it('does not include bytes around the batches, which no limit counts', async () => {

@@ -16,16 +16,46 @@ export function occupiedBytesOf(bytes: Uint8Array): number {
   return byteLength === SLAB_BYTES && bytes.length < SLAB_BYTES / 2 ? bytes.length : byteLength;
 }
 
+export const LENGTH_BYTES = 4;
+
+/** Reads the big-endian length that precedes each message. It can be split over several chunks. */
+export class LengthPrefix {
+  #value = 0;
+  #filled = 0;
+
+  /** As a signed 32-bit integer. Undefined until all its bytes have arrived. */
+  get value(): number | undefined {
+    return this.#filled < LENGTH_BYTES ? undefined : this.#value;
+  }
+
+  /** Adds the bytes of `chunk` from `at` on that belong to the length, and returns their number. */
+  add(chunk: Uint8Array, at: number): number {
+    const count = Math.min(chunk.length - at, LENGTH_BYTES - this.#filled);
+    for (let index = 0; index < count; index++) this.#value = (this.#value << 8) | chunk[at + index]!;
+    this.#filled += count;
+    return count;
+  }
+
+  reset(): void {
+    this.#filled = 0;
+  }
+}
+
 export class FrameAssembler {
   /** In bytes. */
   readonly length: number;
   readonly #buffers: BufferPool;
+  readonly #maxBytes: number;
   readonly #maxFastGrowthBytes: number;
   #bytes: Uint8Array = NO_BYTES;
   #filled = 0;
 
-  /** A buffer above `maxFastGrowthBytes` is less than twice as large as the received data. */
-  constructor(buffers: BufferPool, length: number, maxFastGrowthBytes = Infinity) {
+  /**
+   * The buffer occupies at most `maxBytes`, the receiver's limit for a message, or `length` if that is more. Above `maxFastGrowthBytes`, it
+   * grows by doubling.
+   */
+  constructor(buffers: BufferPool, length: number, maxBytes: number, maxFastGrowthBytes = Infinity) {
+    this.#maxBytes = maxBytes;
     this.#maxFastGrowthBytes = Math.min(maxFastGrowthBytes, MAX_FAST_GROWTH_BYTES);
     this.#buffers = buffers;
     this.length = length;
@@ -39,12 +69,7 @@ export class FrameAssembler {
     return this.#filled;
   }
 
-  /** At most `length`. */
-  get allocatedBytes(): number {
-    return this.#bytes.length;
-  }
-
-  /** Like `allocatedBytes`, but includes the unused end of a pooled buffer. */
+  /** Includes the unused end of a pooled buffer. */
   get occupiedBytes(): number {
     return occupiedBytesOf(this.#bytes);
   }
@@ -83,7 +108,9 @@ export class FrameAssembler {
   #reserve(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
     const generous = Math.max(2 * bytes - 1, Math.min(FAST_GROWTH * bytes, this.#maxFastGrowthBytes));
-    const larger = this.#buffers.acquire(Math.min(this.length, generous));
+    const size = Math.min(this.length, generous);
+    // A pooled buffer can be twice as large as requested, and the receiver's memory may be just enough for `maxBytes`.
+    const larger = 2 * size <= this.#maxBytes ? this.#buffers.acquire(size) : new Uint8Array(size);
     if (this.#filled > 0) {
       larger.set(this.#bytes.subarray(0, this.#filled));
       releaseBytes(this.#bytes);

@@ -10,7 +10,7 @@ export {
   plainAddress,
   type ConnectionCounts,
 } from './connection-acceptor.ts';
-export { FrameAssembler, occupiedBytesOf } from './frame-assembler.ts';
+export { FrameAssembler, LENGTH_BYTES, LengthPrefix, occupiedBytesOf } from './frame-assembler.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueue, type TcpNetworkOptions } from './peer/tcp-network.ts';
 export { ReceiveMemory, type Received } from './receive-memory.ts';

@@ -21,7 +21,7 @@ function collect(): Collected {
     heldBytes: 0,
     reader: new FrameReader({
       maxBytes: MAX_BYTES,
-      buffers: new BufferPool({ poison: true }),
+      memory: { buffers: new BufferPool({ poison: true }), limitBytes: Infinity },
       onMessage: (payload) => {
         retainBytes(payload);
         collected.messages.push(payload);
@@ -89,8 +89,8 @@ describe('messages on a connection between nodes', () => {
     const collected = collect();
     const wire = framed(Buffer.alloc(100_000, 1));
     collected.reader.read(wire.subarray(0, 60_004));
-    expect(collected.heldBytes).to.equal(100_000);
     const target = collected.reader.target!;
+    expect(collected.heldBytes).to.equal(target.buffer.byteLength).and.within(100_000, 120_000);
     collected.reader.read(Buffer.from(target.buffer, target.byteOffset, wire.copy(target, 0, 60_004)));
     expect(collected.heldBytes).to.equal(0);
     expect(collected.messages[0]!.buffer).to.equal(target.buffer);
@@ -110,7 +110,7 @@ describe('messages on a connection between nodes', () => {
     const received: Buffer[] = [];
     const reader: FrameReader = new FrameReader({
       maxBytes: MAX_BYTES,
-      buffers: new BufferPool(),
+      memory: { buffers: new BufferPool(), limitBytes: Infinity },
       onHeld: () => undefined,
       onTooLong: () => undefined,
       onMessage: (payload) => {

@@ -20,7 +20,7 @@ describe('reading an accepted socket', () => {
   });
 
   it('puts most of a large message directly into its buffer', async () => {
-    const message = new FrameAssembler(new BufferPool(), sent.length);
+    const message = new FrameAssembler(new BufferPool(), sent.length, Infinity);
     const chunks: Buffer[] = [];
     readSocket(socket, {
       target: () => message.target,

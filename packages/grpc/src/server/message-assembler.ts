@@ -56,10 +56,13 @@ export class MessageAssembler {
           for (const message of whole) releaseBytes(message);
           throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
         }
-        const frameBytes = PREFIX_BYTES + length;
-        // A pooled buffer can be twice as large as its message, and the memory limit may allow only `maxBytes`.
-        const pool = 2 * frameBytes <= this.#maxBytes ? this.pool : undefined;
-        this.#message = new FrameAssembler(pool ?? this.#unpooled, frameBytes, MAX_FAST_GROWTH_BYTES);
+        const pool = this.pool ?? this.#unpooled;
+        this.#message = new FrameAssembler(
+          pool,
+          PREFIX_BYTES + length,
+          this.#maxBytes,
+          MAX_FAST_GROWTH_BYTES,
+        );
         this.#message.add(this.#prefix, 0);
         this.#pieces = 1;
       }

@@ -3,26 +3,15 @@
 // as gRPC producers, with its limits and its flow control. While anything waits, the connection is not read. A response counts as sent when
 // the operating system has taken it, so a client that does not read cannot collect responses in memory.
 
-import {
-  runRequest,
-  streams,
-  type BrokerContext,
-  type Call,
-  type Caller,
-  type MessageStream,
-  type OnDenied,
-  type StreamHandler,
-} from '@tidemark/api';
+import { runRequest, type BrokerContext, type Call, type Caller, type OnDenied } from '@tidemark/api';
 import { releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
   thrownDetail,
-  type ProduceStreamAnswer,
-  type ProduceStreamRequestOutput,
   type WireError as ErrorDetail,
 } from '@tidemark/messages';
-import type { Received, ReceiveMemory } from '@tidemark/net';
+import { LENGTH_BYTES, type Received, type ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../messages/api-versions.ts';
 import { fetch } from '../messages/fetch.ts';
 import { metadata } from '../messages/metadata.ts';
@@ -40,9 +29,11 @@ import { skipTagged } from '../wire/schema.ts';
 import { WireWriter } from '../wire/writer.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
-import { Frames, LENGTH_BYTES } from './frames.ts';
+import { Frames } from './frames.ts';
 import type { Handler, KafkaCall } from './handler.ts';
 import { itemLimit } from './item-limit.ts';
+import { ProducerStream } from './producer-stream.ts';
+import { RequestCall } from './request-call.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 import type { Turns } from './turns.ts';
@@ -349,7 +340,7 @@ export class Connection implements Received {
   }
 
   async #handle(header: Header, handler: Handler, request: unknown): Promise<void> {
-    const call = new RequestCall(this, header);
+    const call = new RequestCall(this, header.correlationId);
     this.#handled = call;
     this.#endListeners.add(call.end);
     const slot = this.#busySlot(() => {
@@ -486,56 +477,6 @@ export class Connection implements Received {
   }
 }
 
-/** One request that is not Produce. It ends when its response has been sent or the client has disconnected. */
-class RequestCall implements Call {
-  readonly traceParent = undefined;
-  readonly caller: Caller;
-  readonly #correlationId: number;
-  readonly #connection: Connection;
-  readonly #listeners: (() => void)[] = [];
-  readonly #nextListeners: (() => void)[] = [];
-  #hasNext = false;
-  #hasEnded = false;
-
-  constructor(connection: Connection, { correlationId }: Header) {
-    this.#connection = connection;
-    this.caller = connection.caller;
-    this.#correlationId = correlationId;
-  }
-
-  get requestId(): string {
-    return `${this.#correlationId}`;
-  }
-
-  readonly end = (): void => {
-    this.#hasEnded = true;
-    for (const listener of this.#listeners.splice(0)) listener();
-  };
-
-  onNextRequest(listener: () => void): void {
-    if (this.#hasNext) listener();
-    else this.#nextListeners.push(listener);
-  }
-
-  nextArrived(): void {
-    this.#hasNext = true;
-    for (const listener of this.#nextListeners.splice(0)) listener();
-  }
-
-  get isOver(): boolean {
-    return this.#hasEnded;
-  }
-
-  onEnd(listener: () => void): void {
-    if (this.#hasEnded) listener();
-    else this.#listeners.push(listener);
-  }
-
-  reset(): void {
-    this.#connection.destroy();
-  }
-}
-
 /** Returns a writer that begins with room for the length of its message. */
 function frameWriter(buffer?: Buffer): WireWriter {
   const writer = new WireWriter(buffer);
@@ -548,92 +489,4 @@ function detailOf(thrown: unknown): ErrorDetail {
   if (thrown instanceof TidemarkError) return thrownDetail(thrown);
   if (thrown instanceof MalformedRequest) return errorDetail('INVALID_REQUEST', thrown.message);
   throw thrown;
-}
-
-type Answered = (answer: ProduceStreamAnswer['response'], taken: () => void) => void;
-
-/** The Produce requests of a connection, as the stream that `api` expects. */
-class ProducerStream implements MessageStream<ProduceStreamRequestOutput, ProduceStreamAnswer> {
-  readonly traceParent = undefined;
-  readonly #connection: Connection;
-  readonly #handler: StreamHandler;
-  readonly #answered = new Map<number, Answered>();
-  #onMessage: (message: ProduceStreamRequestOutput) => void = () => undefined;
-  #next = 0;
-
-  constructor(context: BrokerContext, connection: Connection) {
-    this.#connection = connection;
-    this.#handler = streams.produceStream.open(context, this);
-  }
-
-  get caller(): Caller {
-    return this.#connection.caller;
-  }
-
-  get isOver(): boolean {
-    return this.#connection.isOver;
-  }
-
-  get isBehind(): boolean {
-    return false;
-  }
-
-  receive(request: ProduceStreamRequestOutput['request'], answered: Answered): void {
-    const correlationId = this.#next++;
-    if (request?.acks !== 'ACKS_NONE') this.#answered.set(correlationId, answered);
-    this.#onMessage({ correlationId, request, traceparent: '' });
-  }
-
-  onMessage(listener: (message: ProduceStreamRequestOutput) => void): void {
-    this.#onMessage = listener;
-  }
-
-  onHalfClose(): void {
-    // A connection is closed in both directions.
-  }
-
-  pause(): void {
-    this.#connection.pause();
-  }
-
-  resume(): void {
-    this.#connection.resume();
-  }
-
-  send({ correlationId, response }: ProduceStreamAnswer, taken: () => void = () => undefined): void {
-    const answered = this.#answered.get(correlationId);
-    this.#answered.delete(correlationId);
-    // A message that answers no request updates the throttle time. The Kafka protocol has none.
-    if (answered === undefined) taken();
-    else answered(response, taken);
-  }
-
-  sent(message: ProduceStreamAnswer): Promise<void> {
-    return new Promise((resolve) => this.send(message, resolve));
-  }
-
-  /** As in Kafka, the client then asks for the new leader instead of losing records until its metadata expires. */
-  refused(): void {
-    this.#connection.destroy();
-  }
-
-  end(): void {
-    // The connection stays open for other requests.
-  }
-
-  fail(thrown: unknown): void {
-    this.#connection.fail(thrown);
-  }
-
-  reset(): void {
-    this.#connection.destroy();
-  }
-
-  drain(): Promise<void> {
-    return this.#handler.drain?.() ?? Promise.resolve();
-  }
-
-  close(): void {
-    this.#handler.close?.();
-  }
 }

@@ -1,10 +1,9 @@
 // Splits the received bytes of a connection into messages. Each starts with its length in 32 bits.
 
 import { BufferPool, releaseBytes } from '@tidemark/core';
-import { FrameAssembler } from '@tidemark/net';
+import { FrameAssembler, LengthPrefix, occupiedBytesOf } from '@tidemark/net';
 import { WireError } from '../wire/reader.ts';
 
-export const LENGTH_BYTES = 4;
 /** Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny packets. */
 const CHUNK_OVERHEAD_BYTES = 256;
 
@@ -17,9 +16,7 @@ export interface FrameLimit {
 export class Frames {
   readonly #limit: FrameLimit;
   readonly #buffers: BufferPool;
-  /** The length of the next message, and how many of its bytes have arrived. */
-  #length = 0;
-  #lengthBytes = 0;
+  readonly #length = new LengthPrefix();
   #message: FrameAssembler | undefined;
   /** Copies of the chunks whose turn has not come. Empty while `#message` is incomplete. */
   readonly #backlog: Uint8Array[] = [];
@@ -38,8 +35,9 @@ export class Frames {
     const isDeferred = this.#backlog.length > 0 || (isWaiting && this.#message === undefined);
     const at = isDeferred ? 0 : this.#assemble(chunk);
     if (at === chunk.length) return;
-    this.#backlog.push(this.#buffers.copy(chunk.subarray(at)));
-    this.#backlogBytes += chunk.length - at;
+    const copy = this.#buffers.copy(chunk.subarray(at));
+    this.#backlog.push(copy);
+    this.#backlogBytes += occupiedBytesOf(copy);
   }
 
   /** See `ChunkReceiver.target`. */
@@ -50,7 +48,7 @@ export class Frames {
   clear(): void {
     this.#message?.discard();
     this.#message = undefined;
-    this.#lengthBytes = 0;
+    this.#length.reset();
     for (const chunk of this.#backlog.splice(0)) releaseBytes(chunk);
     this.#backlogBytes = 0;
   }
@@ -58,7 +56,7 @@ export class Frames {
   /** Memory of everything that has been received but not returned by `next`, in bytes. Announced lengths do not count. */
   get heldBytes(): number {
     return (
-      (this.#message?.allocatedBytes ?? 0) + this.#backlogBytes + CHUNK_OVERHEAD_BYTES * this.#backlog.length
+      (this.#message?.occupiedBytes ?? 0) + this.#backlogBytes + CHUNK_OVERHEAD_BYTES * this.#backlog.length
     );
   }
 
@@ -68,12 +66,13 @@ export class Frames {
    */
   nextBytes(limit = this.#limit): number | undefined {
     if (this.#message === undefined) this.#assembleBacklog();
-    if (this.#lengthBytes < LENGTH_BYTES) return undefined;
-    if (this.#message === undefined || this.#length > limit.bytes) {
+    const length = this.#length.value;
+    if (length === undefined) return undefined;
+    if (this.#message === undefined || length > limit.bytes) {
       const { setting, bytes } = limit.bytes < this.#limit.bytes ? limit : this.#limit;
-      throw new WireError(`a request has ${this.#length} bytes, and ${setting} is ${bytes}`);
+      throw new WireError(`a request has ${length} bytes, and ${setting} is ${bytes}`);
     }
-    return this.#message.isComplete ? this.#length : undefined;
+    return this.#message.isComplete ? length : undefined;
   }
 
   /** Returns the next complete message with one reference, or undefined. Throws `WireError`. */
@@ -82,7 +81,7 @@ export class Frames {
     const message = this.#message!.finish();
     this.#longestBytes = Math.max(this.#longestBytes, message.length);
     this.#message = undefined;
-    this.#lengthBytes = 0;
+    this.#length.reset();
     return message;
   }
 
@@ -90,9 +89,10 @@ export class Frames {
     while (this.#backlog.length > 0) {
       const chunk = this.#backlog[0]!;
       const at = this.#assemble(chunk);
-      this.#backlogBytes -= at;
+      this.#backlogBytes -= occupiedBytesOf(chunk);
       if (at < chunk.length) {
         this.#backlog[0] = chunk.subarray(at);
+        this.#backlogBytes += occupiedBytesOf(this.#backlog[0]);
         break;
       }
       releaseBytes(this.#backlog.shift()!);
@@ -101,13 +101,10 @@ export class Frames {
 
   /** Returns how many bytes of the chunk belong to the next message. */
   #assemble(chunk: Uint8Array): number {
-    let at = 0;
-    for (; this.#lengthBytes < LENGTH_BYTES; this.#lengthBytes++) {
-      if (at === chunk.length) return at;
-      this.#length = (this.#length << 8) | chunk[at++]!;
-    }
-    if (this.#length < 0 || this.#length > this.#limit.bytes) return at;
-    this.#message ??= new FrameAssembler(this.#buffers, this.#length, 2 * this.#longestBytes);
+    const at = this.#length.add(chunk, 0);
+    const length = this.#length.value;
+    if (length === undefined || length < 0 || length > this.#limit.bytes) return at;
+    this.#message ??= new FrameAssembler(this.#buffers, length, this.#limit.bytes, 2 * this.#longestBytes);
     return at + this.#message.add(chunk, at);
   }
 }

@@ -2,8 +2,8 @@
 // into a block together with their lengths, which is cheaper than writing them separately. Large ones are kept as they are, unless the
 // sender may reuse its buffer.
 
-import { releaseBytes, retainBytes, sizeOfParts, unpoolBytes } from '@tidemark/core';
-import { LENGTH_BYTES } from './frame-reader.ts';
+import { BufferLease, sizeOfParts } from '@tidemark/core';
+import { LENGTH_BYTES } from '../frame-assembler.ts';
 
 const BLOCK_BYTES = 32 * 1024;
 /** Messages up to this size are copied. */
@@ -12,9 +12,9 @@ const NO_BLOCK = Buffer.alloc(0);
 
 export class FrameQueue {
   #parts: Uint8Array[] = [];
-  /** The large parts that wait, and those that are being written. */
-  #retained: Uint8Array[] = [];
-  #writing: Uint8Array[] = [];
+  /** The references to large parts, before and during their write. */
+  #waiting = new BufferLease();
+  #writing = new BufferLease();
   /** Small messages are added to this block at `#at`. Everything before `#from` belongs to a part. */
   #block = NO_BLOCK;
   #from = 0;
@@ -32,7 +32,7 @@ export class FrameQueue {
       if (isOwned && part.length > SMALL_BYTES) {
         this.#cut();
         this.#parts.push(part);
-        if (retainBytes(part)) this.#retained.push(part);
+        this.#waiting.retain(part);
       } else {
         this.#need(part.length);
         this.#block.set(part, this.#at);
@@ -46,15 +46,13 @@ export class FrameQueue {
     this.#cut();
     const parts = this.#parts;
     this.#parts = [];
-    this.#writing = this.#retained;
-    this.#retained = [];
+    [this.#writing, this.#waiting] = [this.#waiting, this.#writing];
     return parts;
   }
 
   /** Called when the parts from the last `take` have been written. */
   written(): void {
-    for (const part of this.#writing) releaseBytes(part);
-    this.#writing = [];
+    this.#writing.clear();
     if (!this.isEmpty) return;
     // A block for a large message is not kept.
     if (this.#block.length > BLOCK_BYTES) this.clear();
@@ -65,8 +63,8 @@ export class FrameQueue {
   clear(): void {
     this.#parts = [];
     // These parts and the old block may still be in use by a write.
-    for (const part of this.#writing) unpoolBytes(part);
-    for (const part of [...this.#writing.splice(0), ...this.#retained.splice(0)]) releaseBytes(part);
+    this.#writing.abandon();
+    this.#waiting.clear();
     this.#block = NO_BLOCK;
     this.#from = 0;
     this.#at = 0;

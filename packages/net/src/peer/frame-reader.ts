@@ -2,17 +2,17 @@
 //
 // Contract: each message gets a pooled buffer, which `onMessage` borrows. Chunks are not kept.
 
-import { type BufferPool, releaseBytes } from '@tidemark/core';
-import { FrameAssembler } from '../frame-assembler.ts';
+import { releaseBytes } from '@tidemark/core';
+import { FrameAssembler, LengthPrefix } from '../frame-assembler.ts';
+import type { ReceiveMemory } from '../receive-memory.ts';
 
 /** The length of a frame without a message, which only shows that the sender is alive. */
 export const BEAT = 0xffffffff;
-export const LENGTH_BYTES = 4;
 
 export interface FrameReaderOptions {
   /** Longer messages are rejected before memory is allocated for them. */
   readonly maxBytes: number;
-  readonly buffers: BufferPool;
+  readonly memory: Pick<ReceiveMemory, 'buffers' | 'limitBytes'>;
   readonly onMessage: (payload: Buffer) => void;
   /** Called with the bytes that are allocated for an incomplete message, and with the negative sum when it is complete. */
   readonly onHeld: (bytes: number) => void;
@@ -22,9 +22,7 @@ export interface FrameReaderOptions {
 
 export class FrameReader {
   readonly #options: FrameReaderOptions;
-  /** The length of the next message, and how many of its bytes have arrived. */
-  #length = 0;
-  #lengthBytes = 0;
+  readonly #length = new LengthPrefix();
   #message: FrameAssembler | undefined;
   #isStopped = false;
 
@@ -47,28 +45,29 @@ export class FrameReader {
   /** Reads `chunk` from position `at` on. */
   read(chunk: Buffer, at = 0): void {
     while (at < chunk.length && !this.#isStopped) {
-      if (this.#message === undefined) this.#readLength(chunk[at++]!);
+      if (this.#message === undefined) {
+        at += this.#length.add(chunk, at);
+        if (this.#length.value !== undefined) this.#begin(this.#length.value >>> 0);
+      }
       if (this.#message !== undefined) at += this.#fill(this.#message, chunk, at);
     }
   }
 
-  #readLength(byte: number): void {
-    this.#length = (this.#length << 8) | byte;
-    if (++this.#lengthBytes < LENGTH_BYTES) return;
-    this.#lengthBytes = 0;
-    const length = this.#length >>> 0;
+  #begin(length: number): void {
+    this.#length.reset();
     if (length === BEAT) return;
-    if (length > this.#options.maxBytes) {
+    const { maxBytes, memory } = this.#options;
+    if (length > maxBytes) {
       this.stop();
       this.#options.onTooLong(length);
-    } else this.#message = new FrameAssembler(this.#options.buffers, length);
+    } else this.#message = new FrameAssembler(memory.buffers, length, memory.limitBytes);
   }
 
   /** Returns how many bytes of the chunk belong to the message. */
   #fill(message: FrameAssembler, chunk: Buffer, at: number): number {
-    const heldBytes = message.allocatedBytes;
+    const heldBytes = message.occupiedBytes;
     const count = message.add(chunk, at);
-    this.#options.onHeld((message.isComplete ? 0 : message.allocatedBytes) - heldBytes);
+    this.#options.onHeld((message.isComplete ? 0 : message.occupiedBytes) - heldBytes);
     if (message.isComplete) {
       this.#message = undefined;
       const payload = message.finish();

@@ -138,7 +138,7 @@ export class IncomingConnection implements Received {
     const { maxMessageBytes, received, onMessage } = this.#options;
     return new FrameReader({
       maxBytes: maxMessageBytes,
-      buffers: received.buffers,
+      memory: received,
       onMessage: (payload) => onMessage(from, payload),
       onHeld: (bytes) => received.change(this, bytes),
       onTooLong: (bytes) =>

@@ -4,7 +4,8 @@
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { hostAndPort } from '@tidemark/config';
 import type { Clock, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
-import { BEAT, LENGTH_BYTES } from './frame-reader.ts';
+import { LENGTH_BYTES } from '../frame-assembler.ts';
+import { BEAT } from './frame-reader.ts';
 import { encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
 import type { HostLookup } from './host-lookup.ts';

@@ -1,0 +1,58 @@
+// One request of a Kafka connection, as the call that `api` expects.
+
+import type { Call, Caller } from '@tidemark/api';
+
+interface CallConnection {
+  readonly caller: Caller;
+  destroy(): void;
+}
+
+/** One request that is not Produce. It ends when its response has been sent or the client has disconnected. */
+export class RequestCall implements Call {
+  readonly traceParent = undefined;
+  readonly caller: Caller;
+  readonly #correlationId: number;
+  readonly #connection: CallConnection;
+  readonly #listeners: (() => void)[] = [];
+  readonly #nextListeners: (() => void)[] = [];
+  #hasNext = false;
+  #hasEnded = false;
+
+  constructor(connection: CallConnection, correlationId: number) {
+    this.#connection = connection;
+    this.caller = connection.caller;
+    this.#correlationId = correlationId;
+  }
+
+  get requestId(): string {
+    return `${this.#correlationId}`;
+  }
+
+  readonly end = (): void => {
+    this.#hasEnded = true;
+    for (const listener of this.#listeners.splice(0)) listener();
+  };
+
+  onNextRequest(listener: () => void): void {
+    if (this.#hasNext) listener();
+    else this.#nextListeners.push(listener);
+  }
+
+  nextArrived(): void {
+    this.#hasNext = true;
+    for (const listener of this.#nextListeners.splice(0)) listener();
+  }
+
+  get isOver(): boolean {
+    return this.#hasEnded;
+  }
+
+  onEnd(listener: () => void): void {
+    if (this.#hasEnded) listener();
+    else this.#listeners.push(listener);
+  }
+
+  reset(): void {
+    this.#connection.destroy();
+  }
+}
