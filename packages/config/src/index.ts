@@ -21,12 +21,8 @@ export {
 export * from './descriptor.ts';
 export * from './environment.ts';
 export * from './group/group-overrides.ts';
-export {
-  hostDirectoryName,
-  hostNodeId,
-  MAX_HOST_BROKERS,
-  nodeIdsWithDirectory,
-} from './broker/host-configs.ts';
+export { hostDirectoryName, hostNodeId, nodeIdsWithDirectory } from './broker/host-layout.ts';
+export { MAX_HOST_BROKERS } from './broker/host-configs.ts';
 export * from './broker/listeners.ts';
 export * from './no-limit.ts';
 export { nodeRole, type NodeRole, type QuorumMembership } from './broker/node-role.ts';

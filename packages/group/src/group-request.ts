@@ -1,7 +1,6 @@
 // Requests to a coordinator and their responses, named as in Kafka's protocol.
 
 import type { Failure, PartitionIndex, TopicId } from '@tidemark/core';
-import type { SharedTopic } from './consumer/consumer-record.ts';
 import type { ConsumerHeartbeat, ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';
 import type { Generation, GroupId, InstanceId, MemberId, RequestId } from './group-ids.ts';
 
@@ -222,3 +221,15 @@ export type GroupReply = {
     readonly response: GroupResponses[T];
   };
 }[keyof GroupResponses];
+
+export type OtherRequest = Exclude<
+  GroupRequest,
+  { readonly type: 'consumerHeartbeat' | 'endWait' | 'endTransaction' }
+>;
+
+/** Partitions of a topic that a share group reads. */
+export interface SharedTopic {
+  readonly topicId: TopicId;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}

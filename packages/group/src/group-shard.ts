@@ -3,17 +3,16 @@
 // Contract: that of `Shard`. Before `activate`, requests are answered with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
 // NOT_COORDINATOR. Reads return committed state.
 
-import { failure, invariant, Timeline } from '@tidemark/core';
-import type { Failure, Shard, ShardTime } from '@tidemark/core';
+import { failure, invariant, Timeline, type Failure, type Shard, type ShardTime } from '@tidemark/core';
 import { ClassicGroup } from './classic-group.ts';
 import { ClassicGroups } from './classic-groups.ts';
 import { describeConsumerGroup, listedConsumerGroup } from './consumer/consumer-description.ts';
 import { ConsumerGroups } from './consumer/consumer-groups.ts';
-import { JOIN_EPOCH } from './consumer/consumer-request.ts';
 import { isConsumerRecord, type SharedPartitions } from './consumer/consumer-record.ts';
-import { checkConsumerFetch, unknownMember } from './consumer/member-check.ts';
-import { offsetsOwner } from './consumer/other-requests.ts';
+import { JOIN_EPOCH } from './consumer/consumer-request.ts';
+import { checkConsumerFetch, unknownMember, otherType } from './consumer/member-check.ts';
 import { downgradedGroup, upgradedGroup } from './consumer/migration.ts';
+import { offsetsOwner } from './consumer/other-requests.ts';
 import type { DirectoryTopic, TopicDirectory } from './consumer/topic-directory.ts';
 import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } from './group-description.ts';
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
@@ -42,15 +41,14 @@ import {
 } from './handlers/offsets.ts';
 import { refreshIntervalMs, refreshOffsets } from './handlers/refresh-offsets.ts';
 import { sync } from './handlers/sync.ts';
-import { PendingOffsets } from './pending-offsets.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
+import { PendingOffsets } from './pending-offsets.ts';
+import { failParked } from './rebalance.ts';
 import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
 import { beginning, forgetTopic, hasReadPredecessor, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
-import { otherType } from './share/other-share-requests.ts';
 import type { UninitializedShares } from './share/shared-partitions.ts';
-import { failParked } from './rebalance.ts';
 
 export type FetchedOffset = TopicPartition & {
   readonly committed: CommittedOffset | undefined;

@@ -13,7 +13,7 @@ export {
   type LogConfig,
 } from './log-config.ts';
 export { DISK_FULL_MESSAGE, saysDataLost, saysDiskFull, saysRefused } from './disk/disk-failure.ts';
-export type { LogDamage } from './log-context.ts';
+export type { LogDamage } from './log-state.ts';
 export { LogFolder, type LogFolderOptions } from './log-folder.ts';
 export type { HostedPartition } from './partition-directories.ts';
 export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';

@@ -1,21 +1,13 @@
-// State shared by the parts of a log: the context of its folder and the state of one partition. Contract: each offset of `LogState` has a
-// single writer. logStart <= flushed <= written <= next, where written is the log end offset for readers and next is the offset of the next
-// append.
+// What a log shares with the other logs of its directory: the disk, caches, limits and checkpoints.
 
 import { type BufferPool, type Clock, type Disk, type Failure, failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
-import type { Purges } from './compaction/purges.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
-import type { LogConfig } from './log-config.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
-import type { ProducerState } from './producer/producer-state.ts';
-import type { TailBudget, TailCache } from './read/tail-cache.ts';
-import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
-import type { ManifestFile } from './recovery/manifest.ts';
+import type { TailBudget } from './read/tail-cache.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
-import type { SegmentList } from './segment/segment-list.ts';
 import type { Segment } from './segment/segment.ts';
 
 /** Limits for data in memory that is not written yet. */
@@ -81,44 +73,6 @@ export interface LogContext {
   saveLogStart(name: string, offset: number): Promise<void>;
   /** Persisted with the next checkpoint. */
   setLogStart(name: string, offset: number): void;
-}
-
-/** A batch that failed its checks in two reads from the disk. */
-export interface LogDamage {
-  /** A read of this offset fails. */
-  readonly offset: number;
-  /** Names the file, the position and the fault. */
-  readonly message: string;
-}
-
-export interface LogState {
-  readonly name: string;
-  readonly directory: string;
-  config: LogConfig;
-  readonly segments: SegmentList;
-  logStartOffset: number;
-  /** Records below this offset do not reappear after a crash. At most `logStartOffset`. */
-  durableStartOffset: number;
-  nextOffset: number;
-  writtenOffset: number;
-  flushedOffset: number;
-  readonly epochs: LeaderEpochCache;
-  readonly producers: ProducerState;
-  readonly manifest: ManifestFile;
-  readonly tail: TailCache;
-  readonly purges: Purges;
-  /** The first damage that the reader has found. */
-  damage: LogDamage | undefined;
-  /** A scan other than the reader's has found an invalid batch, and the log was not verified since. */
-  isDamageSuspected: boolean;
-  /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
-  truncations: number;
-  /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */
-  cutting: Promise<void> | undefined;
-  /** The log is closed and no longer uses its files. The folder may contain another log of the same name. */
-  isReleased: boolean;
-  /** Files were created in the directory since it was last synced. */
-  isDirectoryDirty: boolean;
 }
 
 /** The error for operations on a closed log. */

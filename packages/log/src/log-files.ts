@@ -2,15 +2,16 @@
 // `checkpoint` persists everything that recovery needs to start at the given offset: log, indexes, epochs and producer state.
 
 import { invariant } from '@tidemark/core';
+import type { RollSnapshot } from './append/commit-queue.ts';
 import { replaceFile } from './disk/atomic-file.ts';
 import { encodeEpochCheckpoint } from './disk/checkpoint-file.ts';
-import type { RollSnapshot } from './append/commit-queue.ts';
-import type { LogContext, LogState } from './log-context.ts';
+import type { LogContext } from './log-context.ts';
+import type { LogState } from './log-state.ts';
 import { encodeProducerSnapshot } from './producer/producer-snapshot.ts';
+import { removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
 import { LEADER_EPOCH_FILE } from './segment/segment-files.ts';
 import { openForWriting } from './segment/segment-opening.ts';
 import type { Segment } from './segment/segment.ts';
-import { removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
 
 export class LogFiles {
   readonly #context: LogContext;

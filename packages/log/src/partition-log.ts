@@ -25,8 +25,9 @@ import { LogCompaction, type CleaningReport } from './compaction/log-compaction.
 import { firstGap, Purges } from './compaction/purges.ts';
 import { storageError } from './disk/disk-failure.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
-import { closedLog, type LogContext, type LogDamage, type LogState } from './log-context.ts';
+import { closedLog, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
+import type { LogDamage, LogState } from './log-state.ts';
 import { Mutex } from './mutex.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
 import { encodeProducerSnapshot, readProducerSnapshot } from './producer/producer-snapshot.ts';

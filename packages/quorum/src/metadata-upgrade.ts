@@ -3,19 +3,10 @@
 // Nodes report their highest level when it is needed instead of storing it in the metadata log. A stored level would outlive a rollback,
 // because the previous version cannot withdraw it.
 
-import { FieldReader, FieldWriter, integer, MalformedRecord } from '@tidemark/codec';
-import {
-  failure,
-  isFailure,
-  METADATA_VERSION,
-  METADATA_VERSION_LEVEL,
-  type Clock,
-  type Failure,
-  type NodeId,
-} from '@tidemark/core';
+import { failure, isFailure, METADATA_VERSION, type Clock, type Failure, type NodeId } from '@tidemark/core';
 import type { MetadataNode } from './metadata-node.ts';
 import type { CallOrigin } from './peer/leader-caller.ts';
-import { requestKinds } from './peer/leader-requests.ts';
+import { highestLevelOf } from './peer/supported-level.ts';
 
 export type UpgradingNode = Pick<
   MetadataNode,
@@ -37,16 +28,6 @@ interface NodeLevel {
 
 /** How long a node may take to report its level, in ms. At most half of the request's time is used. */
 const REPORT_TIMEOUT_MS = 5_000;
-const levelCodec = integer<number>(2 ** 15 - 1);
-
-/** Reports this node's highest level to other nodes. Call once. */
-export function serveSupportedLevel(requests: UpgradingNode['peerRequests']): void {
-  requests.serve(requestKinds.supportedLevel, () => {
-    const writer = new FieldWriter();
-    levelCodec.write(writer, METADATA_VERSION_LEVEL);
-    return Promise.resolve(writer.finish());
-  });
-}
 
 /**
  * Runs on any node. Errors: INVALID_UPDATE_VERSION if the level is lower than the current one or a node does not support it,
@@ -77,23 +58,6 @@ export async function upgradeMetadata(
   );
   const command = { type: 'raiseMetadataVersion', level, brokers, validateOnly } as const;
   return obstacleTo(level, nodes) ?? node.submit(command, leftMs(), origin);
-}
-
-async function highestLevelOf(
-  { self, peerRequests }: UpgradingNode,
-  nodeId: NodeId,
-  timeoutMs: number,
-): Promise<number | undefined> {
-  if (nodeId === self.nodeId) return METADATA_VERSION_LEVEL;
-  const response = await peerRequests.call(nodeId, requestKinds.supportedLevel, new Uint8Array(0), timeoutMs);
-  // Versions that support only level 1 do not know the request.
-  if (!response.ok) return response.error === 'UNSUPPORTED_VERSION' ? 1 : undefined;
-  try {
-    return levelCodec.read(new FieldReader(response.body));
-  } catch (error) {
-    if (error instanceof MalformedRecord) return undefined;
-    throw error;
-  }
 }
 
 function obstacleTo(level: number, nodes: readonly NodeLevel[]): Failure | undefined {

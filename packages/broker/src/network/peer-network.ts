@@ -1,6 +1,7 @@
 // Opens the network to the other nodes and serves the PEER listener. If it uses TLS, both sides check that the other one's certificate
 // belongs to a node. A client certificate from the same CA is not sufficient (in CVE-2018-1288, a client could pose as a broker).
 
+import type { Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { isTls, listenerConfig, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import type { Clock, NodeId } from '@tidemark/core';
@@ -20,7 +21,6 @@ import type { Listeners } from '../listeners/listeners.ts';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { nodeCheck } from '../security/certificate-principals.ts';
 import { RefusalLog } from '../security/refusal-log.ts';
-import type { PeerCalls } from './peer-calls.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from './peer-limits.ts';
 
 export interface PeerNetworkOptions {
@@ -29,7 +29,7 @@ export interface PeerNetworkOptions {
   readonly log: Logger;
   readonly listeners: Listeners;
   readonly metrics: SecurityMetrics;
-  readonly calls: Pick<PeerCalls, 'accept'>;
+  readonly calls: { accept(socket: Socket): void };
 }
 
 export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirectory): TcpNetwork {

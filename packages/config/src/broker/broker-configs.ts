@@ -4,7 +4,7 @@
 
 import type { Config } from '../config.ts';
 import { boolean, double, int, list, long, oneOf, string, type ConfigValue } from '../descriptor.ts';
-import { aliasSpecs } from '../kafka/kafka-aliases.ts';
+import { aliasSpecs } from '../kafka/alias-configs.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import { securitySpecs } from '../security/security-configs.ts';
 import { groupSpecs } from './group-configs.ts';

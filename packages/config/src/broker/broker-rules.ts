@@ -10,7 +10,7 @@ import { listenerSpecOf } from '../security/security-configs.ts';
 import { securityRule } from '../security/security-rules.ts';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
 import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
-import { defaultHostId, hostRule } from './host-configs.ts';
+import { defaultHostId, hostRule } from './host-layout.ts';
 import { advertisedRule, listenerNamesRule } from './listener-rules.ts';
 import { nodeRole, roleListenersRule, roleRule, sessionRule } from './node-role.ts';
 

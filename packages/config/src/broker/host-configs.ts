@@ -1,8 +1,6 @@
 // Settings for a host with several brokers, and the node IDs and directories that follow from them.
 
 import { int, string } from '../descriptor.ts';
-import type { ConfigProblem } from '../problem.ts';
-import type { BrokerConfig } from './broker-configs.ts';
 
 export const MAX_HOST_BROKERS = 256;
 
@@ -30,31 +28,3 @@ export const hostSpecs = {
     doc: 'With host.brokers, the distance between the ports of one broker and those of the next, in listeners and advertised.listeners.',
   }),
 };
-
-export const defaultHostId = (config: BrokerConfig): string =>
-  config.get('host.brokers') === 1 ? '' : `host-${config.get('node.id')}`;
-
-/** The node ID of a host's broker. `index` counts from 0. */
-export const hostNodeId = (config: BrokerConfig, index: number): number =>
-  config.get('node.id') + index * config.get('host.node.id.step');
-
-/** The directory of a further broker, inside that of the first. Its name cannot be that of a partition. */
-export const hostDirectoryName = (nodeId: number): string => `node.${nodeId}`;
-
-/** The node IDs of the further brokers that have a directory, given the names in `log.dirs`. */
-export const nodeIdsWithDirectory = (names: readonly string[]): readonly number[] =>
-  names.flatMap((name) => (/^node\.\d+$/.test(name) ? [Number(name.slice('node.'.length))] : []));
-
-export function hostRule(config: BrokerConfig): readonly ConfigProblem[] {
-  if (config.get('host.brokers') === 1) return [];
-  if (!config.get('process.roles').includes('broker')) {
-    return [
-      config.problem('host.brokers', 'needs the broker role', 'Remove it, or add broker to process.roles.'),
-    ];
-  }
-  if (config.get('host.id') === '') {
-    const cause = 'is empty, so the brokers of this host could hold all replicas of a partition';
-    return [config.problem('host.id', cause, 'Remove it, or set the name of this machine.')];
-  }
-  return [];
-}

@@ -21,8 +21,7 @@ import {
   type AppendedRange,
 } from '@tidemark/replica';
 import { readHidden, type Destination, type RequestedRecord } from '@tidemark/schedule';
-import { ScheduleAdmission } from './schedule-admission.ts';
-import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
+import { ScheduleAdmission, type ScheduleForwarderOptions } from './schedule-admission.ts';
 import type { CallAnswer, SentRecord } from './schedule-messages.ts';
 
 const READ_BYTES = 512 * 1024;

@@ -5,10 +5,10 @@
 // that bound reaches the limit. If the coordinator is unavailable, records are accepted up to the limit, and wait in the log.
 
 import { ANONYMOUS } from '@tidemark/config';
-import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
-import type { ValidatedBatch } from '@tidemark/record';
+import { failure, isFailure, partitionName, type Failure, type Clock } from '@tidemark/core';
+import type { ValidatedBatch, Codecs } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
-import type { ScheduleForwarderOptions } from './schedule-forwarder.ts';
+import type { Schedules } from './schedules.ts';
 
 /** How long a produce request waits for the coordinator, in ms. */
 const COUNT_TIMEOUT_MS = 500;
@@ -20,6 +20,20 @@ interface Usage {
   readonly limit: number;
   /** Undefined for the limit of the partition. */
   readonly owner: string | undefined;
+}
+
+export interface ScheduleForwarderOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  /** `schedules.max.records.per.partition` */
+  readonly maxWaitingRecords: number;
+  /** `schedules.max.records.per.user` */
+  readonly maxOwnedRecords: number;
+  readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
+  /** Called when an error is retried, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
 }
 
 export class ScheduleAdmission {

@@ -3,15 +3,8 @@
 // Contract: a record is sent when it is committed and its transaction, if any, has not been aborted. A new leader continues after the last record
 // that was accepted. Until then, every replica keeps the record. Partitions without scheduled records cost nothing.
 
-import {
-  failure,
-  isInternalTopic,
-  partitionName,
-  type Clock,
-  type Failure,
-  type Offset,
-} from '@tidemark/core';
-import type { Codecs, ValidatedBatch } from '@tidemark/record';
+import { failure, isInternalTopic, partitionName, type Failure, type Offset } from '@tidemark/core';
+import type { ValidatedBatch } from '@tidemark/record';
 import type {
   LeadershipListener,
   Partition,
@@ -20,21 +13,7 @@ import type {
   AppendedRange,
 } from '@tidemark/replica';
 import { ForwardedPartition } from './forwarded-partition.ts';
-import type { Schedules } from './schedules.ts';
-
-export interface ScheduleForwarderOptions {
-  readonly clock: Clock;
-  readonly codecs: Codecs;
-  /** `schedules.max.records.per.partition` */
-  readonly maxWaitingRecords: number;
-  /** `schedules.max.records.per.user` */
-  readonly maxOwnedRecords: number;
-  readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
-  /** Called when an error is retried, for the process log. */
-  readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
-  readonly onFatal: (cause: unknown) => void;
-}
+import type { ScheduleForwarderOptions } from './schedule-admission.ts';
 
 export class ScheduleForwarder implements LeadershipListener, ProducedSchedules, RetentionHolder {
   readonly name = 'scheduled records that are not in __schedules yet';

@@ -7,9 +7,14 @@
 import { DeadlineQueue, failure, Timeline, type Failure, type ShardTime } from '@tidemark/core';
 import type { GroupId, MemberId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
-import type { ChangeSharesRequest, ConsumerHeartbeatRequest, EndWaitRequest } from '../group-request.ts';
+import type {
+  ChangeSharesRequest,
+  ConsumerHeartbeatRequest,
+  EndWaitRequest,
+  OtherRequest,
+} from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
-import { otherShareRequest, otherType } from '../share/other-share-requests.ts';
+import { otherShareRequest } from '../share/other-share-requests.ts';
 import {
   addSharedPartitions,
   changeShares,
@@ -18,11 +23,12 @@ import {
 } from '../share/shared-partitions.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { consumerHeartbeat, removeMember } from './consumer-heartbeat.ts';
-import { CreatedTopics } from './created-topics.ts';
 import { isConsumerRecord, type ConsumerRecord } from './consumer-record.ts';
 import { JOIN_EPOCH } from './consumer-request.ts';
+import { CreatedTopics } from './created-topics.ts';
 import { LiveGroup, type ConsumerContext } from './live-group.ts';
-import { otherRequest, type GroupOffsets, type OtherRequest } from './other-requests.ts';
+import { otherType } from './member-check.ts';
+import { otherRequest, type GroupOffsets } from './other-requests.ts';
 import { endWaiting, failWaiting, renewEpoch, settle } from './settle.ts';
 import { matchTopics, updateSubscriptions } from './subscriptions.ts';
 import { NO_TOPICS, type DirectoryTopic, type TopicDirectory } from './topic-directory.ts';

@@ -2,9 +2,9 @@
 // epoch, its members, what each member should own (target) and what it owns (current). As in Kafka, each has a key of its own, so that a
 // change writes little.
 
-import type { TimestampMs, TopicId } from '@tidemark/core';
+import type { TimestampMs } from '@tidemark/core';
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
-import type { GroupProtocol } from '../group-request.ts';
+import type { GroupProtocol, SharedTopic } from '../group-request.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';
 
 /** A member that joined with the classic protocol. */
@@ -81,13 +81,6 @@ export type TopicPatternRecord = OfGroup<
   'topicPattern',
   { readonly topics: readonly string[]; readonly timestampMs: TimestampMs }
 > & { readonly pattern: string };
-
-/** Partitions of a topic that a share group reads. */
-export interface SharedTopic {
-  readonly topicId: TopicId;
-  readonly topic: string;
-  readonly partitions: readonly number[];
-}
 
 export interface InitializingTopic extends SharedTopic {
   /**

@@ -1,15 +1,12 @@
 // A group with the new protocol at its coordinator: the state from its records, and the sessions of its members, which only exist in memory.
 
-import type { MemberId } from '../group-ids.ts';
+import type { MemberId, RequestId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
-import type { RequestId } from '../group-ids.ts';
 import { RebalanceHistory } from '../rebalance-history.ts';
-import type { ConsumerGroup } from './consumer-group.ts';
-import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
+import { type ConsumerGroup, STATIC_LEFT_EPOCH } from './consumer-group.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { PartitionSet } from './partition-key.ts';
 import type { PatternMatches } from './pattern-matches.ts';
-import type { MemberAccess } from './subscriptions.ts';
 import type { TopicDirectory } from './topic-directory.ts';
 
 /** A heartbeat that is answered when there is news for the member, or when its time is over. */
@@ -43,6 +40,15 @@ export interface ConsumerContext extends GroupContext {
   readonly topics: TopicDirectory;
   /** Whether the group has records that are not committed yet, apart from those in `records`. */
   readonly isUncommitted: boolean;
+}
+
+/** The permissions of a member. */
+export interface MemberAccess {
+  /** The principal and the host of the client. */
+  readonly identity: string;
+  readonly mayDescribe: (topic: string) => boolean;
+  /** The topics that it names or matches, but may not describe. Undefined if they must be checked again. */
+  denied: Set<string> | undefined;
 }
 
 export class LiveGroup {

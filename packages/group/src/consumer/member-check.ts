@@ -1,13 +1,12 @@
 // Decides whether a request of a member is accepted: membership, epochs and instance IDs. Follows Kafka's `GroupMetadataManager`.
 
 import { failure, type Failure } from '@tidemark/core';
-import { NO_MEMBER_ID, type InstanceId, type MemberId } from '../group-ids.ts';
+import { NO_MEMBER_ID, type InstanceId, type MemberId, type GroupId } from '../group-ids.ts';
 import type { CommitOffsetsRequest } from '../group-request.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
 import { JOIN_EPOCH, type ConsumerHeartbeat } from './consumer-request.ts';
 import type { LiveGroup } from './live-group.ts';
 import { partitionKey } from './partition-key.ts';
-import { otherType } from '../share/other-share-requests.ts';
 
 type Identity = Pick<ConsumerHeartbeat, 'memberId' | 'memberEpoch' | 'instanceId' | 'owned' | 'takesOver'>;
 
@@ -106,3 +105,7 @@ function staleEpoch({ state }: LiveGroup, memberId: MemberId, epoch: number): Fa
     `Member ${memberId} of group ${state.groupId} ${has}, but the request has epoch ${epoch}.`,
   );
 }
+
+/** The message is Kafka's. */
+export const otherType = (groupId: GroupId, wanted: 'share' | 'consumer' | 'classic'): Failure =>
+  failure('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a ${wanted} group. Use another group ID.`);

@@ -4,28 +4,22 @@ import { failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
 import { NO_MEMBER_ID, type MemberId } from '../group-ids.ts';
 import type { CommittedOffset } from '../group-record.ts';
-import type { GroupRequest, LeavingMember, Outcome } from '../group-request.ts';
+import type { LeavingMember, Outcome, OtherRequest } from '../group-request.ts';
 import { deleteOffsets, groupTombstones, storeOffsets, type OffsetsOwner } from '../handlers/offsets.ts';
 import { refreshOffsets } from '../handlers/refresh-offsets.ts';
 import type { PendingOffsets } from '../pending-offsets.ts';
-import { otherType } from '../share/other-share-requests.ts';
 import { classicHeartbeat, classicJoin, classicSync } from './classic-member.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { removeMember } from './consumer-heartbeat.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
-import { checkConsumerCommit, unknownMember } from './member-check.ts';
+import { otherType, checkConsumerCommit, unknownMember } from './member-check.ts';
 import { settle } from './settle.ts';
 
 export interface GroupOffsets {
   readonly latest: ReadonlyMap<string, CommittedOffset>;
   readonly pending: PendingOffsets;
 }
-
-export type OtherRequest = Exclude<
-  GroupRequest,
-  { readonly type: 'consumerHeartbeat' | 'endWait' | 'endTransaction' }
->;
 
 /** `tombstones`: those of the group's own records, to delete it. */
 export function otherRequest(

@@ -8,15 +8,6 @@ import type { MemberId } from '../group-ids.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
 import { PatternMatches } from './pattern-matches.ts';
 
-/** The permissions of a member. */
-export interface MemberAccess {
-  /** The principal and the host of the client. */
-  readonly identity: string;
-  readonly mayDescribe: (topic: string) => boolean;
-  /** The topics that it names or matches, but may not describe. Undefined if they must be checked again. */
-  denied: Set<string> | undefined;
-}
-
 /** Evaluates a pattern that is new to the group. Errors: INVALID_REGULAR_EXPRESSION, also if that needs more than one step. */
 export function addPattern(
   live: LiveGroup,

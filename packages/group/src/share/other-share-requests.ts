@@ -4,14 +4,9 @@
 import { failure, type Failure } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { ConsumerContext, LiveGroup } from '../consumer/live-group.ts';
-import type { OtherRequest } from '../consumer/other-requests.ts';
-import type { GroupId } from '../group-ids.ts';
-import type { GroupReply } from '../group-request.ts';
+import { otherType } from '../consumer/member-check.ts';
+import type { OtherRequest, GroupReply } from '../group-request.ts';
 import { changeShares } from './shared-partitions.ts';
-
-/** The message is Kafka's. */
-export const otherType = (groupId: GroupId, wanted: 'share' | 'consumer' | 'classic'): Failure =>
-  failure('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a ${wanted} group. Use another group ID.`);
 
 /** `tombstones`: those of the group's own records, to delete it. */
 export function otherShareRequest(

@@ -9,11 +9,11 @@ import type {
   CurrentAssignment,
   InitializingTopic,
   SharedPartitions,
-  SharedTopic,
   StoredConsumer,
 } from '../consumer/consumer-record.ts';
 import { int64, readTopics, taggedInt64, writeTopics } from '../consumer/topic-partitions-codec.ts';
 import type { GroupId, MemberId } from '../group-ids.ts';
+import type { SharedTopic } from '../group-request.ts';
 
 const keyVersions = {
   consumerMember: 10,

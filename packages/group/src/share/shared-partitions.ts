@@ -3,12 +3,12 @@
 // was created later.
 
 import { failure, type TimestampMs } from '@tidemark/core';
-import type { InitializingTopic, SharedPartitions, SharedTopic } from '../consumer/consumer-record.ts';
+import type { InitializingTopic, SharedPartitions } from '../consumer/consumer-record.ts';
 import type { ConsumerContext, LiveGroup } from '../consumer/live-group.ts';
 import { partitionKey, type PartitionKey, type PartitionSet } from '../consumer/partition-key.ts';
 import { renewEpoch, settle } from '../consumer/settle.ts';
 import type { GroupId } from '../group-ids.ts';
-import type { ChangeSharesRequest } from '../group-request.ts';
+import type { SharedTopic, ChangeSharesRequest } from '../group-request.ts';
 
 /** A partition whose share state does not exist yet. */
 export interface UninitializedShare extends Omit<SharedTopic, 'partitions'> {

@@ -4,16 +4,8 @@
 import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
+import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
 import type { KafkaCall } from '../server/handler.ts';
-
-export interface FetchedPartition extends FetchPartitionOutput {
-  /** -1 or missing: not checked. */
-  readonly lastFetchedEpoch?: number;
-}
-
-export interface FetchResult extends FetchAnswer {
-  readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number };
-}
 
 /** A fetch from here fails at once with OFFSET_OUT_OF_RANGE, after all other checks, and reports the offsets of the partition. */
 export const OUT_OF_RANGE = Number.MAX_SAFE_INTEGER;

@@ -4,17 +4,12 @@ import { mayRepeatPartition, requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type { FetchAnswer, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
 import { fetch } from '../messages/fetch.ts';
+import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
 import { byTopic, errorCode, errorCodeWithout, serve } from '../server/handler.ts';
 import type { RequestOf } from '../wire/api.ts';
+import { checkEpochs, namesEpoch, OUT_OF_RANGE } from './diverging-epochs.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
-import {
-  checkEpochs,
-  type FetchedPartition,
-  type FetchResult,
-  namesEpoch,
-  OUT_OF_RANGE,
-} from './diverging-epochs.ts';
 import { partitionError } from './partition-error.ts';
 import { lastOfEach, partitionKey } from './repeats.ts';
 

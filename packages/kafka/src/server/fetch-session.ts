@@ -1,8 +1,7 @@
 // A fetch session of a client (KIP-227): the partitions that it reads, and what it knows about them. Requests contain only the partitions that
 // the client adds, changes or forgets, and responses only those with news.
 
-import type { FetchPartitionOutput } from '@tidemark/messages';
-import type { FetchedPartition, FetchResult } from '../requests/diverging-epochs.ts';
+import type { FetchPartitionOutput, FetchAnswer } from '@tidemark/messages';
 
 /** What the client wants to read from a partition, and the offsets that it received last. */
 interface SessionPartition extends FetchedPartition {
@@ -16,6 +15,15 @@ export type PartitionReference = Pick<FetchPartitionOutput, 'topic' | 'topicId' 
 
 const keyOf = ({ topic, topicId, partition }: PartitionReference): string =>
   `${topicId === '' ? topic : topicId}/${partition}`;
+
+export interface FetchedPartition extends FetchPartitionOutput {
+  /** -1 or missing: not checked. */
+  readonly lastFetchedEpoch?: number;
+}
+
+export interface FetchResult extends FetchAnswer {
+  readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number };
+}
 
 export class FetchSession {
   /** Positive and unique on this broker. */

@@ -12,14 +12,15 @@ import {
   rewriteTimestampToLogAppendTime,
   type BatchHeader,
 } from '@tidemark/record';
-import type { Admission } from './admission.ts';
-import { addPart, type CommitQueue, type Group } from './commit-queue.ts';
-import type { LogContext, LogState } from '../log-context.ts';
 import { MAX_BATCH_BYTES } from '../log-config.ts';
-import { encodeProducerSnapshot } from '../producer/producer-snapshot.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { ACCEPTED, type ProducerBatch } from '../producer/producer-sequences.ts';
+import { encodeProducerSnapshot } from '../producer/producer-snapshot.ts';
 import { MAX_RELATIVE_OFFSET, newSegment, type Segment } from '../segment/segment.ts';
 import { endTransaction } from '../transaction/transaction-end.ts';
+import type { Admission } from './admission.ts';
+import { addPart, type CommitQueue, type Group } from './commit-queue.ts';
 
 /** The header fields of a validated batch that an append uses, and the position of the batch in the bytes. */
 export type AppendBatch = Pick<

@@ -3,13 +3,14 @@
 // truncated. Any other error takes the folder offline, and nothing more is written.
 
 import { invariant } from '@tidemark/core';
+import { DISK_FULL_MESSAGE, storageError } from '../disk/disk-failure.ts';
+import { writeFully } from '../disk/write-fully.ts';
+import { isOffline, type LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
+import { openForWriting } from '../segment/segment-opening.ts';
+import type { Segment } from '../segment/segment.ts';
 import type { Admission } from './admission.ts';
 import type { CommitQueue, Group, RollSnapshot, Run } from './commit-queue.ts';
-import { DISK_FULL_MESSAGE, storageError } from '../disk/disk-failure.ts';
-import { isOffline, type LogContext, type LogState } from '../log-context.ts';
-import type { Segment } from '../segment/segment.ts';
-import { openForWriting } from '../segment/segment-opening.ts';
-import { writeFully } from '../disk/write-fully.ts';
 
 export interface CommitEvents {
   /** Called when a group is in the page cache, with its number of records and the producer snapshots of the segments it started. */

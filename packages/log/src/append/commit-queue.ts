@@ -4,7 +4,7 @@
 
 import { releaseBytes, retainBytes, unpoolBytes } from '@tidemark/core';
 import type { EpochEntry } from '../disk/checkpoint-file.ts';
-import type { LogState } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { deferred, type Deferred } from '../mutex.ts';
 import type { Segment, SegmentMark } from '../segment/segment.ts';
 

@@ -3,7 +3,8 @@
 // end as flushed. After a failed sync the folder is offline and its files are never synced again (Rebello et al., ATC'20).
 
 import { invariant, TidemarkError } from '@tidemark/core';
-import { isOffline, type LogContext, type LogState } from '../log-context.ts';
+import { isOffline, type LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { deferred, type Deferred } from '../mutex.ts';
 
 interface Waiter {

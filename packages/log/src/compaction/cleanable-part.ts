@@ -6,7 +6,8 @@
 // - segments with records younger than `min.compaction.lag.ms`
 
 import { NO_LIMIT } from '@tidemark/config';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 

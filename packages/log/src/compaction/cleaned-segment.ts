@@ -3,11 +3,12 @@
 
 import { TidemarkError, type DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
-import type { LogContext, LogState } from '../log-context.ts';
-import { CLEANED_SUFFIX } from '../segment/segment-files.ts';
-import { removeIfThere } from '../segment/segment-removal.ts';
-import { MAX_SEGMENT_BYTES, newSegment, type Segment } from '../segment/segment.ts';
+import { removeIfThere } from '../disk/atomic-file.ts';
 import { writeFully } from '../disk/write-fully.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
+import { CLEANED_SUFFIX } from '../segment/segment-files.ts';
+import { MAX_SEGMENT_BYTES, newSegment, type Segment } from '../segment/segment.ts';
 
 const WRITE_BYTES = 1024 * 1024;
 

@@ -22,7 +22,8 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from '@tidemark/record';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
 import { findAborted } from '../transaction/aborted-search.ts';

@@ -3,12 +3,13 @@
 // skipped until it is reopened, as in Kafka.
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
+import { storageError } from '../disk/disk-failure.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
+import type { Segment } from '../segment/segment.ts';
 import type { CleanablePart } from './cleanable-part.ts';
 import { CleaningPass, type CleaningHost, type CleaningResult } from './cleaning-pass.ts';
-import { storageError } from '../disk/disk-failure.ts';
-import type { LogContext, LogState } from '../log-context.ts';
 import { swapIn } from './segment-swap.ts';
-import type { Segment } from '../segment/segment.ts';
 
 export type CleaningReport =
   | ({ readonly type: 'cleaned' | 'interrupted'; readonly name: string } & CleaningResult)

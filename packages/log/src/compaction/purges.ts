@@ -3,8 +3,8 @@
 // from. Nothing is stored: what happened before the log was opened counts as unknown, so no file can be lost, outdated or too new.
 
 import { batchBaseOffset, batchLastOffset, batchRecordCount, batchSizeBytes } from '@tidemark/record';
-import { isCompacted } from '../log-config.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import { isCompacted, type LogConfig } from '../log-config.ts';
+import type { LogContext } from '../log-context.ts';
 
 export class Purges {
   /** A gap below this offset may have contained a tombstone or a marker. */
@@ -42,7 +42,7 @@ export class Purges {
  */
 export function firstGap(
   context: LogContext,
-  { config, name }: LogState,
+  { config, name }: { readonly config: LogConfig; readonly name: string },
   parts: readonly Uint8Array[],
   offset: number,
 ): number {

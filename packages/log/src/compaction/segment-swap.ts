@@ -3,10 +3,12 @@
 // swap. The old index files are durably removed before the new log file gets its final name. Readers see either the old or the new
 // segments.
 
-import { batchLastOffset } from '@tidemark/record';
 import type { Disk } from '@tidemark/core';
+import { batchLastOffset } from '@tidemark/record';
+import { removeIfThere } from '../disk/atomic-file.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
-import type { LogContext, LogState } from '../log-context.ts';
 import {
   CLEANED_SUFFIX,
   isFileOfLog,
@@ -14,7 +16,7 @@ import {
   segmentFileName,
   SWAP_SUFFIX,
 } from '../segment/segment-files.ts';
-import { removeIfThere, renameAborted, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
+import { renameAborted, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 
 const INDEX_KINDS = ['index', 'timeindex'] as const;

@@ -52,3 +52,11 @@ export async function readWholeFile(
     await file.close();
   }
 }
+
+export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+  try {
+    await disk.removeFile(path);
+  } catch (error) {
+    if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
+  }
+}

@@ -4,9 +4,10 @@
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
 import { saysDataLost } from '../disk/disk-failure.ts';
-import type { LogContext, LogState } from '../log-context.ts';
-import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { findAborted } from '../transaction/aborted-search.ts';
+import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
 import type { LogReader, ReadBatches, ReadOptions, ReadResult } from './log-reader.ts';
 
 export interface CommittedBatches extends ReadBatches {

@@ -22,11 +22,12 @@ import {
   batchMagic,
   batchSizeBytes,
 } from '@tidemark/record';
+import { readFully } from '../disk/write-fully.ts';
 import type { OffsetIndex } from '../index/offset-index.ts';
 import { MAX_BATCH_BYTES } from '../log-config.ts';
-import { closedLog, type LogContext, type LogState } from '../log-context.ts';
+import { closedLog, type LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segment/segment.ts';
-import { readFully } from '../disk/write-fully.ts';
 
 export interface ReadOptions {
   /** Maximum number of bytes to return, unless `atLeastOne` is set and the first batch is larger. */

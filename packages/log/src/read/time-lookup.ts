@@ -4,13 +4,14 @@
 
 import { DiskError, TidemarkError } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
-import { BatchScanner } from '../segment/batch-scanner.ts';
 import { storageError } from '../disk/disk-failure.ts';
-import { closedLog, type LogContext, type LogState } from '../log-context.ts';
-import { findRecordByTime, largestRecordTime, type TimestampedOffset } from './record-time.ts';
-import { readFirstTimestamp } from '../recovery/segment-recovery.ts';
-import type { Segment } from '../segment/segment.ts';
 import type { TimeIndex } from '../index/time-index.ts';
+import { closedLog, type LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
+import { readFirstTimestamp } from '../recovery/segment-recovery.ts';
+import { BatchScanner } from '../segment/batch-scanner.ts';
+import type { Segment } from '../segment/segment.ts';
+import { findRecordByTime, largestRecordTime, type TimestampedOffset } from './record-time.ts';
 
 /** Result of the last scan of a segment for its largest timestamp. */
 interface ScannedSegment {

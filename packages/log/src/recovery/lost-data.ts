@@ -7,8 +7,7 @@ import { readFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import { endOfSegment } from '../segment/segment-end.ts';
 import { segmentFileName } from '../segment/segment-files.ts';
-import { MAX_RELATIVE_OFFSET, type Segment } from '../segment/segment.ts';
-import type { StoredSegment } from './manifest.ts';
+import { MAX_RELATIVE_OFFSET, type Segment, type StoredSegment } from '../segment/segment.ts';
 
 /** The error for a log that cannot be opened without losing or resurrecting records. `what` completes "The log NAME". */
 export function lostData(name: string, what: string): TidemarkError {

@@ -4,24 +4,11 @@
 
 import { decodeUtf8, DiskError, encodeUtf8 } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
-import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
-import type { Checksum } from '../index/checksum.ts';
-import type { IndexChecksums } from '../index/segment-indexes.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import { readWholeFile, replaceFile, removeIfThere } from '../disk/atomic-file.ts';
+import type { LogContext } from '../log-context.ts';
 import { MANIFEST_FILE } from '../segment/segment-files.ts';
-import { removeIfThere } from '../segment/segment-removal.ts';
-
-/** What is known to be on disk of one segment. */
-export interface StoredSegment {
-  readonly baseOffset: number;
-  /** The checksums cover the entries below this offset. */
-  readonly endOffset: number;
-  /** Size of the log file. Undefined if the segment may have grown beyond `endOffset`. */
-  readonly sizeBytes: number | undefined;
-  /** Undefined if the files have not been verified. */
-  readonly indexes: IndexChecksums | undefined;
-  readonly aborted: Checksum | undefined;
-}
+import type { SegmentList } from '../segment/segment-list.ts';
+import type { StoredSegment } from '../segment/segment.ts';
 
 export interface Manifest {
   /** A copy of the partition's entry in `log-start-offset-checkpoint`. */
@@ -29,6 +16,11 @@ export interface Manifest {
   /** The log is synced at least up to here. */
   readonly flushedOffset: number;
   readonly segments: readonly StoredSegment[];
+}
+
+interface SavedLog extends Omit<Manifest, 'segments'> {
+  readonly name: string;
+  readonly segments: SegmentList;
 }
 
 const VERSION = 1;
@@ -61,7 +53,7 @@ export class ManifestFile {
   }
 
   /** Writes the file if it has changed. Rejects with the disk's error; the old file is then still true. */
-  async save({ name, segments, logStartOffset, flushedOffset }: LogState): Promise<void> {
+  async save({ name, segments, logStartOffset, flushedOffset }: SavedLog): Promise<void> {
     const stored = segments.all().flatMap((segment) => segment.stored ?? []);
     // The first batch of an empty log may begin below its start. If that batch is torn, recovery must not take it for synced.
     const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;

@@ -5,16 +5,15 @@
 
 import { invariant } from '@tidemark/core';
 import { batchBaseOffset, batchLeaderEpoch } from '@tidemark/record';
-import { readWholeFile } from '../disk/atomic-file.ts';
+import { finishSwaps } from '../compaction/segment-swap.ts';
+import { readWholeFile, removeIfThere } from '../disk/atomic-file.ts';
 import { decodeEpochCheckpoint, type EpochEntry } from '../disk/checkpoint-file.ts';
-import { replayHeaders } from '../segment/header-replay.ts';
-import { checkBeginning, checkEnd, checkListed, firstHeader, lostData } from './lost-data.ts';
-import { ManifestFile, type Manifest, type StoredSegment } from './manifest.ts';
-import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import { rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
+import { removeSnapshots } from '../producer/snapshot-files.ts';
+import { replayHeaders } from '../segment/header-replay.ts';
 import {
   isLeftover,
   LEADER_EPOCH_FILE,
@@ -22,13 +21,20 @@ import {
   segmentFileName,
 } from '../segment/segment-files.ts';
 import { SegmentList } from '../segment/segment-list.ts';
-import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
-import { removeFilesOf, removeIfThere, removeSearchIndex } from '../segment/segment-removal.ts';
-import { createdBetween, MAX_RELATIVE_OFFSET, newSegment, Segment } from '../segment/segment.ts';
-import { finishSwaps } from '../compaction/segment-swap.ts';
-import { removeSnapshots } from '../producer/snapshot-files.ts';
+import { removeFilesOf, removeSearchIndex } from '../segment/segment-removal.ts';
+import {
+  type StoredSegment,
+  createdBetween,
+  MAX_RELATIVE_OFFSET,
+  newSegment,
+  Segment,
+} from '../segment/segment.ts';
 import { AbortedIndex } from '../transaction/aborted-index.ts';
 import { loadAborted } from '../transaction/aborted-search.ts';
+import { LeaderEpochCache } from './leader-epoch-cache.ts';
+import { checkBeginning, checkEnd, checkListed, firstHeader, lostData } from './lost-data.ts';
+import { ManifestFile, type Manifest } from './manifest.ts';
+import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
 
 const MAX_EPOCH_FILE_BYTES = 64 * 1024 * 1024;
 

@@ -4,17 +4,18 @@
 
 import { DiskError, invariant } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
-import { BatchScanner } from '../segment/batch-scanner.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { deferred } from '../mutex.ts';
 import { rebuildProducers } from '../producer/producer-rebuild.ts';
+import { ProducerState } from '../producer/producer-state.ts';
+import { removeSnapshots } from '../producer/snapshot-files.ts';
+import { BatchScanner } from '../segment/batch-scanner.ts';
+import { removeSearchIndex, removeSegmentFiles } from '../segment/segment-removal.ts';
+import { newSegment, type Segment } from '../segment/segment.ts';
+import { loadAborted } from '../transaction/aborted-search.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import { readFirstTimestamp, scanSegment } from './segment-recovery.ts';
-import { removeSearchIndex, removeSegmentFiles } from '../segment/segment-removal.ts';
-import { ProducerState } from '../producer/producer-state.ts';
-import { newSegment, type Segment } from '../segment/segment.ts';
-import { removeSnapshots } from '../producer/snapshot-files.ts';
-import { loadAborted } from '../transaction/aborted-search.ts';
 
 /**
  * The new log end: the end of the last batch that ends at or below `offset`, with its segment and file position. This is also where a

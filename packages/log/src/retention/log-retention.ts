@@ -4,12 +4,14 @@
 
 import { NO_LIMIT } from '@tidemark/config';
 import { DiskError, invariant, type Timer } from '@tidemark/core';
+import { removeIfThere } from '../disk/atomic-file.ts';
 import { isDiskFull } from '../disk/disk-failure.ts';
 import { hasRetention } from '../log-config.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
 import type { LogFiles } from '../log-files.ts';
+import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
-import { removeIfThere, renameAborted, renameToDeleted } from '../segment/segment-removal.ts';
+import { renameAborted, renameToDeleted } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isExpired } from './retention.ts';
 

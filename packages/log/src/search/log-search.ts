@@ -3,12 +3,12 @@
 
 import { DiskError, type Disk, type Offset } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, type RecordTerm } from '@tidemark/record';
-import { readWholeFile, replaceUnsynced } from '../disk/atomic-file.ts';
+import { readWholeFile, replaceUnsynced, removeIfThere } from '../disk/atomic-file.ts';
 import { diskFailure } from '../disk/disk-failure.ts';
 import { readFully } from '../disk/write-fully.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import { segmentFileName, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
-import { removeIfThere } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 import { buildSearchIndex, type IndexingOptions } from './search-index-builder.ts';
 import { MAX_INDEX_BYTES, SearchIndex, type CandidateRange, type Candidates } from './search-index.ts';

@@ -1,7 +1,8 @@
 // Opens the log file of a segment for writing. The first call creates it.
 
 import type { HeldFile } from '../disk/open-files.ts';
-import type { LogContext, LogState } from '../log-context.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogState } from '../log-state.ts';
 import type { Segment } from './segment.ts';
 
 /** Rejects with the error of the disk. The name of a new file is durable after the next sync of the log. */

@@ -3,6 +3,7 @@
 // affected.
 
 import { DiskError, type Disk } from '@tidemark/core';
+import { removeIfThere } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
 import { DELETED_SUFFIX, segmentFileName, type SegmentFileKind } from './segment-files.ts';
 import type { Segment } from './segment.ts';
@@ -80,14 +81,6 @@ export async function renameFile(
   } catch (error) {
     if (error instanceof DiskError && error.code === 'ENOENT') return [];
     throw error;
-  }
-}
-
-export async function removeIfThere(disk: Disk, path: string): Promise<void> {
-  try {
-    await disk.removeFile(path);
-  } catch (error) {
-    if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
   }
 }
 

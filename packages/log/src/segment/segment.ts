@@ -2,12 +2,12 @@
 // `restore` revert it if those writes fail. The rules for rolls and index entries are Kafka's (LogSegment.append, LogSegment.shouldRoll).
 
 import { invariant } from '@tidemark/core';
-import { isCompacted, maxSegmentMs, type LogConfig } from '../log-config.ts';
 import type { HeldFile } from '../disk/open-files.ts';
-import { segmentFileName } from './segment-files.ts';
-import { SegmentIndexes } from '../index/segment-indexes.ts';
-import type { StoredSegment } from '../recovery/manifest.ts';
+import type { Checksum } from '../index/checksum.ts';
+import { SegmentIndexes, type IndexChecksums } from '../index/segment-indexes.ts';
+import { isCompacted, maxSegmentMs, type LogConfig } from '../log-config.ts';
 import { AbortedIndex } from '../transaction/aborted-index.ts';
+import { segmentFileName } from './segment-files.ts';
 
 /** Index offsets are int32, relative to the base offset of the segment. */
 export const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
@@ -24,6 +24,18 @@ export interface SegmentMark {
   readonly offsetEntries: number;
   readonly timeEntries: number;
   readonly abortedEntries: number;
+}
+
+/** What is known to be on disk of one segment. */
+export interface StoredSegment {
+  readonly baseOffset: number;
+  /** The checksums cover the entries below this offset. */
+  readonly endOffset: number;
+  /** Size of the log file. Undefined if the segment may have grown beyond `endOffset`. */
+  readonly sizeBytes: number | undefined;
+  /** Undefined if the files have not been verified. */
+  readonly indexes: IndexChecksums | undefined;
+  readonly aborted: Checksum | undefined;
 }
 
 export class Segment {

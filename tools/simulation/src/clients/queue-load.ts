@@ -1,20 +1,19 @@
 // A share group: a producer writes jobs, and workers that are killed, closed and replaced process them. An auditor reads the dead letters.
 
 import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
-import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
-import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import {
   JOB_GROUP as GROUP,
   JOB_TOPIC as JOBS,
-  STUCK_JOB_GROUP,
-} from '../cluster/nodes/simulated-settings.ts';
-import { type SimPrng } from '../ports/sim-prng.ts';
-import { type ClientNetwork } from './client-network.ts';
+  JOB_TOPIC_PREFIX,
+} from '../cluster/checkers/client-history.ts';
+import type { SimWorld } from '../cluster/nodes/sim-world.ts';
+import type { SimPrng } from '../ports/sim-prng.ts';
+import type { ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { JobIdLoad } from './job-id-load.ts';
 import { QueueHistory } from './queue-history.ts';
 import { QueueWorker } from './queue-worker.ts';
-import { STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
+import { STUCK_JOB_GROUP, STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
 import { TopicChanges } from './topic-changes.ts';
 import { TopicWriter } from './topic-writer.ts';
 

@@ -2,9 +2,8 @@
 // which fail until the faults end. Checks that finished jobs use up no limit, that resends respect the limit, and that they are delivered.
 
 import { type Admin, type Job, QueueConsumer } from '@tidemark/client';
-import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../cluster/nodes/simulated-settings.ts';
-import { type SimWorld } from '../cluster/nodes/sim-world.ts';
-import { type ClientProcess } from './client-process.ts';
+import type { SimWorld } from '../cluster/nodes/sim-world.ts';
+import type { ClientProcess } from './client-process.ts';
 
 export interface StuckJobGroupOptions {
   readonly process: ClientProcess;
@@ -104,3 +103,8 @@ export class StuckJobGroup {
     this.#world.violations.report('share-state-too-large', text);
   }
 }
+
+export const STUCK_JOB_GROUP = 'stuck-job';
+
+/** Small enough for the few jobs of a run. */
+export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 700 } as const;

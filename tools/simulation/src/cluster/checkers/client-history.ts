@@ -37,6 +37,8 @@ export const CLIENT_TOPIC_PREFIX = 'orders-';
 export const COPY_TOPIC_PREFIX = 'copies-';
 /** Prefix of the topics of the share group. */
 export const JOB_TOPIC_PREFIX = 'jobs-';
+export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
+export const JOB_GROUP = 'workers';
 
 /** Prefix of the topics with scheduled records. */
 export const LATER_TOPIC_PREFIX = 'later-';

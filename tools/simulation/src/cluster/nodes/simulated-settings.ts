@@ -13,7 +13,8 @@ import { isInternalTopic } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
-import { JOB_TOPIC_PREFIX, LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
+import { JOB_TOPIC, JOB_GROUP, LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
 import type { Variant } from './production-variant.ts';
@@ -23,12 +24,6 @@ export const DISK_HANG_TIMEOUT_MS = 800;
 const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
-
-export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
-export const JOB_GROUP = 'workers';
-export const STUCK_JOB_GROUP = 'stuck-job';
-/** Small enough for the few jobs of a run. */
-export const STUCK_JOB_LIMITS = { maxStoredBatches: 12, maxIndexBytes: 700 } as const;
 
 export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
   const usual = nodeSettings(configOf(env, variant));

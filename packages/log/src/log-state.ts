@@ -1,0 +1,48 @@
+// The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed <= written <= next, where written
+// is the log end offset for readers and next is the offset of the next append.
+
+import type { Purges } from './compaction/purges.ts';
+import type { LogConfig } from './log-config.ts';
+import type { ProducerState } from './producer/producer-state.ts';
+import type { TailCache } from './read/tail-cache.ts';
+import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
+import type { ManifestFile } from './recovery/manifest.ts';
+import type { SegmentList } from './segment/segment-list.ts';
+
+/** A batch that failed its checks in two reads from the disk. */
+export interface LogDamage {
+  /** A read of this offset fails. */
+  readonly offset: number;
+  /** Names the file, the position and the fault. */
+  readonly message: string;
+}
+
+export interface LogState {
+  readonly name: string;
+  readonly directory: string;
+  config: LogConfig;
+  readonly segments: SegmentList;
+  logStartOffset: number;
+  /** Records below this offset do not reappear after a crash. At most `logStartOffset`. */
+  durableStartOffset: number;
+  nextOffset: number;
+  writtenOffset: number;
+  flushedOffset: number;
+  readonly epochs: LeaderEpochCache;
+  readonly producers: ProducerState;
+  readonly manifest: ManifestFile;
+  readonly tail: TailCache;
+  readonly purges: Purges;
+  /** The first damage that the reader has found. */
+  damage: LogDamage | undefined;
+  /** A scan other than the reader's has found an invalid batch, and the log was not verified since. */
+  isDamageSuspected: boolean;
+  /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
+  truncations: number;
+  /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */
+  cutting: Promise<void> | undefined;
+  /** The log is closed and no longer uses its files. The folder may contain another log of the same name. */
+  isReleased: boolean;
+  /** Files were created in the directory since it was last synced. */
+  isDirectoryDirty: boolean;
+}
