@@ -1,12 +1,12 @@
 // The groups with the classic protocol of one partition of `__consumer_offsets`. `GroupShard` passes on what concerns them.
 
 import { DeadlineQueue, failure, invariant, Timeline, type Failure, type ShardTime } from '@tidemark/core';
-import { AwaitedTopics, type AwaitedTopic } from './awaited-topics.ts';
 import { ClassicGroup } from './classic-group.ts';
 import type { GroupId } from './group-ids.ts';
 import type { GroupContext } from './group-output.ts';
 import type { GroupRecord, StoredGroup } from './group-record.ts';
 import type { GroupSettings } from './group-settings.ts';
+import type { NewTopics } from './new-topics.ts';
 import {
   assignmentCommitted,
   assignmentNotStored,
@@ -27,18 +27,19 @@ export class ClassicGroups {
   /** Groups with members or a rebalance history. Others are created from stored data on demand. */
   readonly #groups = new Map<GroupId, ClassicGroup>();
   readonly #deadlines = new DeadlineQueue();
-  readonly #awaited = new AwaitedTopics();
+  readonly #newTopics: NewTopics;
   /** Uncommitted assignments, in offset order. */
   #pendingAssignments: { readonly groupId: GroupId; readonly offset: number }[] = [];
 
   /** A group for which `hasOffsets` returns true exists, even if it never had members. */
-  constructor(settings: GroupSettings, hasOffsets: (groupId: GroupId) => boolean) {
+  constructor(settings: GroupSettings, newTopics: NewTopics, hasOffsets: (groupId: GroupId) => boolean) {
     this.#settings = settings;
+    this.#newTopics = newTopics;
     this.#hasOffsets = hasOffsets;
   }
 
   get nextDeadlineMs(): number {
-    return this.#awaited.isDue ? 0 : this.#deadlines.nextDeadlineMs;
+    return this.#deadlines.nextDeadlineMs;
   }
 
   get hasPending(): boolean {
@@ -78,16 +79,10 @@ export class ClassicGroups {
     this.keep(group);
   }
 
-  /** `changed` are the names of created, deleted and extended topics; undefined stands for all topics. */
-  topicsChanged(changed: ReadonlySet<string> | undefined): void {
+  checkNewTopics(): void {
     for (const groupId of this.#metadata.latestOwners() as Iterable<GroupId>) {
-      this.#awaited.see(groupId, this.stored(groupId)!, changed);
+      this.#newTopics.checkGeneration(groupId, this.stored(groupId)!);
     }
-  }
-
-  /** Removes and returns a topic that is new to its group if it exists. */
-  takeAwaited(): AwaitedTopic | undefined {
-    return this.#awaited.take();
   }
 
   tick(context: GroupContext, maxRecords: number): void {
@@ -149,7 +144,6 @@ export class ClassicGroups {
     context: GroupContext,
     { isActive, hasMoved }: { readonly isActive: boolean; readonly hasMoved: (groupId: GroupId) => boolean },
   ): void {
-    if (isActive) this.#awaited.writeFailed(records.filter(({ groupId }) => !hasMoved(groupId)));
     for (const record of records) {
       if (record.type !== 'group') continue;
       const group = this.#groups.get(record.groupId);

@@ -13,7 +13,7 @@ import { JOIN_EPOCH } from './consumer/consumer-request.ts';
 import { checkConsumerFetch, unknownMember, otherType } from './consumer/member-check.ts';
 import { downgradedGroup, upgradedGroup } from './consumer/migration.ts';
 import { offsetsOwner } from './consumer/other-requests.ts';
-import type { DirectoryTopic, TopicDirectory } from './consumer/topic-directory.ts';
+import type { TopicDirectory } from './consumer/topic-directory.ts';
 import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } from './group-description.ts';
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
 import type { GroupContext, GroupOutput, GroupTypes } from './group-output.ts';
@@ -41,12 +41,13 @@ import {
 } from './handlers/offsets.ts';
 import { refreshIntervalMs, refreshOffsets } from './handlers/refresh-offsets.ts';
 import { sync } from './handlers/sync.ts';
+import { NewTopics } from './new-topics.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
 import { PendingOffsets } from './pending-offsets.ts';
 import { failParked } from './rebalance.ts';
 import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
-import { beginning, forgetTopic, hasReadPredecessor, type DeletedTopic } from './recreated-topics.ts';
+import { forgetTopic, hasReadPredecessor, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
 import type { UninitializedShares } from './share/shared-partitions.ts';
 
@@ -73,6 +74,7 @@ export class GroupShard implements Shard<GroupTypes> {
   readonly #settings: GroupSettings;
   readonly #offsets = new Timeline<CommittedOffset>();
   readonly #pendingOffsets = new PendingOffsets();
+  readonly #newTopics: NewTopics;
   readonly #classic: ClassicGroups;
   /** Groups with the new protocol. A group is either here or above. */
   readonly #consumers: ConsumerGroups;
@@ -84,10 +86,17 @@ export class GroupShard implements Shard<GroupTypes> {
 
   constructor(settings: GroupSettings) {
     this.#settings = settings;
-    this.#classic = new ClassicGroups(settings, (groupId) => this.#offsets.latest(groupId).size > 0);
-    this.#consumers = new ConsumerGroups(settings, (groupId, topic, context) => {
-      this.#readFromBeginning(groupId, topic, context);
-    });
+    this.#newTopics = new NewTopics((groupId) =>
+      this.#classic.isStored(groupId) || this.#consumers.has(groupId)
+        ? this.#offsets.latest(groupId)
+        : undefined,
+    );
+    this.#classic = new ClassicGroups(
+      settings,
+      this.#newTopics,
+      (groupId) => this.#offsets.latest(groupId).size > 0,
+    );
+    this.#consumers = new ConsumerGroups(settings, this.#newTopics);
   }
 
   nameOf({ groupId }: GroupRecord): string {
@@ -320,7 +329,7 @@ export class GroupShard implements Shard<GroupTypes> {
   tick(time: ShardTime): GroupOutput {
     const context = this.#context(time);
     if (this.#serving !== 'active') return this.#output(context);
-    this.#noteAwaitedTopics(context, this.#settings.maxRecordsPerWrite);
+    this.#updateTopics(context, this.#settings.maxRecordsPerWrite);
     this.#classic.tick(context, this.#settings.maxRecordsPerWrite);
     this.#consumers.tick(context, this.#settings.maxRecordsPerWrite);
     this.#downgrade(context);
@@ -360,6 +369,7 @@ export class GroupShard implements Shard<GroupTypes> {
   /** Cancels generations that depended on these records. */
   writeFailed(records: readonly GroupRecord[], failed: Failure, time: ShardTime): GroupOutput {
     const context = this.#context(time);
+    if (this.#serving === 'active') this.#newTopics.writeFailed(records);
     this.#classic.writeFailed(records, failed, context, {
       isActive: this.#serving === 'active',
       hasMoved: (groupId) => this.#consumers.has(groupId),
@@ -530,9 +540,10 @@ export class GroupShard implements Shard<GroupTypes> {
    * created, deleted and extended topics; undefined stands for all.
    */
   useTopics(topics: TopicDirectory, changed?: ReadonlySet<string>): void {
+    this.#newTopics.useTopics(topics, changed);
     this.#consumers.useTopics(topics, changed);
     // While the log is loaded, the generations of classic groups are not their latest ones.
-    if (this.#serving === 'active') this.#classic.topicsChanged(changed);
+    if (this.#serving === 'active') this.#classic.checkNewTopics();
   }
 
   /** Called when ACLs have changed. Call `updateTopics` afterwards. */
@@ -544,25 +555,13 @@ export class GroupShard implements Shard<GroupTypes> {
   updateTopics(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);
     if (this.#serving !== 'active') return this.#output(context);
-    this.#noteAwaitedTopics(context, maxRecords);
-    this.#consumers.updateTopics(context, maxRecords);
+    this.#updateTopics(context, maxRecords);
     return this.#output(context);
   }
 
-  #noteAwaitedTopics(context: GroupContext, maxRecords: number): void {
-    while (context.records.length < maxRecords) {
-      const awaited = this.#classic.takeAwaited();
-      if (awaited === undefined) return;
-      const { groupId, name } = awaited;
-      const topic = this.#consumers.topics.byName(name);
-      // The group may have been deleted since, or have changed its protocol.
-      const exists = this.#classic.isStored(groupId) || this.#consumers.has(groupId);
-      if (exists && topic !== undefined) this.#readFromBeginning(groupId, topic, context);
-    }
-  }
-
-  #readFromBeginning(groupId: GroupId, topic: DirectoryTopic, { records, time }: GroupContext): void {
-    records.push(...beginning(groupId, this.#offsets.latest(groupId), topic, time.timestampMs));
+  #updateTopics(context: GroupContext, maxRecords: number): void {
+    this.#consumers.updateTopics(context, maxRecords);
+    this.#newTopics.write(context, maxRecords);
   }
 
   /** Number of the group's offsets, including uncommitted ones. */
@@ -606,7 +605,11 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   #output({ records, replies }: GroupContext): GroupOutput {
-    const nextDeadlineMs = Math.min(this.#classic.nextDeadlineMs, this.#consumers.nextDeadlineMs);
+    const nextDeadlineMs = Math.min(
+      this.#newTopics.nextDeadlineMs,
+      this.#classic.nextDeadlineMs,
+      this.#consumers.nextDeadlineMs,
+    );
     return { records, replies, nextDeadlineMs };
   }
 }

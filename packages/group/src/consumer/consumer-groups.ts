@@ -14,6 +14,7 @@ import type {
   OtherRequest,
 } from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
+import type { NewTopics } from '../new-topics.ts';
 import { otherShareRequest } from '../share/other-share-requests.ts';
 import {
   addSharedPartitions,
@@ -25,18 +26,15 @@ import { ConsumerGroup } from './consumer-group.ts';
 import { consumerHeartbeat, removeMember } from './consumer-heartbeat.ts';
 import { isConsumerRecord, type ConsumerRecord } from './consumer-record.ts';
 import { JOIN_EPOCH } from './consumer-request.ts';
-import { CreatedTopics } from './created-topics.ts';
 import { LiveGroup, type ConsumerContext } from './live-group.ts';
 import { otherType } from './member-check.ts';
 import { otherRequest, type GroupOffsets } from './other-requests.ts';
 import { endWaiting, failWaiting, renewEpoch, settle } from './settle.ts';
 import { matchTopics, updateSubscriptions } from './subscriptions.ts';
-import { NO_TOPICS, type DirectoryTopic, type TopicDirectory } from './topic-directory.ts';
-
-type OnCreated = (groupId: GroupId, topic: DirectoryTopic, context: GroupContext) => void;
+import { NO_TOPICS, type TopicDirectory } from './topic-directory.ts';
 
 export class ConsumerGroups {
-  readonly #onCreated: OnCreated;
+  readonly #newTopics: NewTopics;
   readonly #settings: GroupSettings;
   readonly #shareSettings: GroupSettings;
   readonly #deadlines = new DeadlineQueue();
@@ -48,16 +46,14 @@ export class ConsumerGroups {
   readonly #initializing = new Set<GroupId>();
   /** Groups whose subscribed topics or permissions may have changed. */
   readonly #outdated = new Set<GroupId>();
-  readonly #created = new CreatedTopics();
   readonly #classicOnly = new Set<GroupId>();
   /** Includes former share groups, until the limit is reached. */
   readonly #shareGroups = new Set<GroupId>();
   #topics: TopicDirectory = NO_TOPICS;
 
-  /** `onCreated` is called for each topic that was created after the group had subscribed to it. */
-  constructor(settings: GroupSettings, onCreated: OnCreated) {
+  constructor(settings: GroupSettings, newTopics: NewTopics) {
     this.#settings = settings;
-    this.#onCreated = onCreated;
+    this.#newTopics = newTopics;
     this.#shareSettings = { ...settings, consumer: { ...settings.consumer, ...settings.share } };
   }
 
@@ -217,9 +213,8 @@ export class ConsumerGroups {
     context.replies.push({ type: 'endWait', requestId, response: { ok: true } });
   }
 
-  /** Handles expired deadlines, group by group while there are fewer than `maxRecords` records. */
+  /** Call `updateTopics` first. Handles expired deadlines, group by group while there are fewer than `maxRecords` records. */
   tick(context: GroupContext, maxRecords: number): void {
-    this.updateTopics(context, maxRecords);
     while (context.records.length < maxRecords) {
       const groupId = this.#deadlines.takeDue(context.time.nowMs) as GroupId | undefined;
       if (groupId === undefined) return;
@@ -280,7 +275,6 @@ export class ConsumerGroups {
       }
       live.renewSessions(context.time.nowMs, this.#settingsOf(live.state).consumer.sessionTimeoutMs);
       this.#outdated.add(groupId);
-      this.#created.lost();
       this.#schedule(live);
     }
   }
@@ -303,7 +297,6 @@ export class ConsumerGroups {
 
   /** Replaces the directory. `changed` are the names of created, deleted and extended topics; undefined stands for all topics. */
   useTopics(topics: TopicDirectory, changed: ReadonlySet<string> | undefined): void {
-    this.#created.see(changed, this.#topics, topics);
     this.#topics = topics;
     for (const groupId of this.groupIds()) {
       const { state, matches } = this.find(groupId)!;
@@ -331,7 +324,7 @@ export class ConsumerGroups {
       if (context.records.length >= maxRecords) return;
       this.#updateTopicsOf(groupId, context);
     }
-    if (this.#outdated.size === 0) this.#created.clear();
+    if (this.#outdated.size === 0) this.#newTopics.onAllChecked();
   }
 
   /** A change of the members would assign new topics, too, but without noting that they are new. */
@@ -346,12 +339,11 @@ export class ConsumerGroups {
     const own = this.#context(live, context);
     if (!matchTopics(live, own)) this.#outdated.add(groupId);
     updateSubscriptions(live, own);
-    const created = this.#created.during(live.state, this.#topics, () => {
+    this.#newTopics.checkAssignment(live.state, context, () => {
       renewEpoch(live, undefined, own);
       addSharedPartitions(live, true, own);
       settle(live, own);
     });
-    for (const topic of created) this.#onCreated(groupId, topic, context);
     this.#schedule(live);
   }
 
