@@ -1,11 +1,11 @@
 // `make mutants`: plants one mistake at a time into production code and runs seeds until one of the expected checkers reports it. The
 // number of seeds limits the search, so that the result does not depend on the load of the machine. A watchdog ends runs that use too much
 // processor time, and these are reported separately. The last line shows how many mutants were found. The exit code is 1 unless all were
-// found.
+// found. The seed that found a mutant in the last run is tried first.
 //
 //   node tools/simulation/dist/mutants/main.js [--seeds N] [--from N] [--jobs N] [--only TEXT] [--profile NAME]
 
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { CheckerName } from '../cluster/checkers/violations.ts';
@@ -15,6 +15,7 @@ import { DEFAULT_SEEDS, MUTANT_VARIABLE, planted, type Mutant } from './mutant.t
 import { mutants } from './mutants.ts';
 
 const PACKAGES = new URL('../../../../packages/', import.meta.url);
+const LAST_SEEDS = new URL('../node_modules/.cache/mutant-seeds/', PACKAGES);
 const PLANT = new URL('./plant.js', import.meta.url).href;
 /** Processor time in milliseconds after which a run is considered hung. Normal runs take a few seconds, and ten with clients. */
 const LIMIT_MS = 60_000;
@@ -60,7 +61,11 @@ async function judge(
     profile,
     limitMs: LIMIT_MS,
   };
-  const jobs = Array.from({ length: seeds }, (_, at): SeedJob => ({ ...job, seed: from + at }));
+  const lastSeedFile = new URL(mutant.name.replaceAll(/\W+/g, '-'), LAST_SEEDS);
+  const lastSeed = existsSync(lastSeedFile) ? Number(readFileSync(lastSeedFile, 'utf8')) : undefined;
+  const jobs = Array.from({ length: seeds }, (_, at): SeedJob => ({ ...job, seed: from + at })).sort(
+    (a, b) => Number(b.seed === lastSeed) - Number(a.seed === lastSeed),
+  );
   const onReport = ({ seed, violation, processorMs, isHung }: SeedReport): boolean => {
     done++;
     used += processorMs / 1_000;
@@ -80,6 +85,10 @@ async function judge(
     workers,
     onReport,
   });
+  if (caught !== undefined) {
+    mkdirSync(LAST_SEEDS, { recursive: true });
+    writeFileSync(lastSeedFile, `${caught.seed}`);
+  }
   return { caught, hung, seeds: done, seconds: used, others };
 }
 
