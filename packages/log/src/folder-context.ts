@@ -2,6 +2,7 @@
 // offline once and permanently, and all partitions and the owner are notified. Errors that do not come from the disk are bugs and are
 // rethrown.
 
+import { brokerConfigs } from '@tidemark/config';
 import {
   BufferPool,
   type Clock,
@@ -33,7 +34,7 @@ export interface FolderSettings {
   readonly buffers?: BufferPool | undefined;
   /** Without it, large batches are compacted on the event loop. */
   readonly batchWorker?: BatchWorker | undefined;
-  /** Memory for recently appended batches of all partitions, in bytes. Default: 64 MiB. 0 disables the cache. */
+  /** Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0 disables the cache. */
   readonly tailBytes?: number | undefined;
   /** Size at which a gathered write is closed, in bytes. Default: 8 MiB. */
   readonly maxWriteBytes?: number | undefined;
@@ -102,7 +103,10 @@ export class FolderContext implements LogContext {
     this.batchWorker = settings.batchWorker;
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
-    this.tailBudget = new TailBudget(settings.tailBytes ?? 64 * MIB, this.buffers);
+    this.tailBudget = new TailBudget(
+      settings.tailBytes ?? Number(brokerConfigs.specs['log.tail.bytes'].default),
+      this.buffers,
+    );
     this.limits = {
       maxWriteBytes: settings.maxWriteBytes ?? 8 * MIB,
       maxPartitionPendingBytes: settings.maxPartitionPendingBytes ?? 32 * MIB,

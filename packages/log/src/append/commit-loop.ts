@@ -77,6 +77,7 @@ export class CommitLoop {
 
   async #write(run: Run): Promise<void> {
     const { segment } = run;
+    // An open file needs no await.
     const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));
     if (run.parts.length > 0) await writeFully(file, run.parts, run.position);
   }
