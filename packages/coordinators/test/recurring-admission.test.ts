@@ -9,15 +9,16 @@ import {
   encodeUtf8,
   failure,
   isFailure,
-  SCHEDULES_TOPIC,
-  type Offset,
   type LeaderEpoch,
+  type Offset,
   type PartitionIndex,
   type ProducerId,
+  SCHEDULES_TOPIC,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 import { InternalProducer } from '@tidemark/replica';
-import { encodePayload, type Destination } from '@tidemark/schedule';
+import { encodePayload } from '@tidemark/schedule';
 import { codecs, config, ReplicaNode, SELF } from '../../replica/test/replica-node.ts';
 import { TestPolicy } from './test-policy.ts';
 
@@ -63,7 +64,7 @@ class DeliveringNode extends ReplicaNode {
 
 describe('the delivery of a recurring record', () => {
   let node: DeliveringNode;
-  let destination: Destination;
+  let destination: TopicIdPartition;
   beforeEach(async () => {
     node = new DeliveringNode();
     await node.open();

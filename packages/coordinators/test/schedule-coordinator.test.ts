@@ -5,14 +5,15 @@ import {
   schedulesTopicSettings,
 } from '@tidemark/coordinators';
 import {
-  SCHEDULES_TOPIC,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
   type ProducerId,
+  SCHEDULES_TOPIC,
   type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
-import { encodePayload, type Destination } from '@tidemark/schedule';
+import { encodePayload } from '@tidemark/schedule';
 import { codecs, config, ReplicaNode, SELF } from '../../replica/test/replica-node.ts';
 
 /** Deliveries begin, but never end. */
@@ -70,7 +71,7 @@ describe('a coordinator of scheduled records', () => {
 
   /** Schedules a record of 1 MiB at each offset, for partitions of the same topic. */
   const schedule = (partition: number, offsets: readonly number[], dueMs: number) => {
-    const destination: Destination = {
+    const destination: TopicIdPartition = {
       topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' as TopicId,
       partition: partition as PartitionIndex,
     };

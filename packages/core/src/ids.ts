@@ -111,3 +111,15 @@ export function topicIdToBytes(id: TopicId): Uint8Array {
   }
   return bytes;
 }
+
+/** A partition of whichever topic has this name now. */
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: PartitionIndex;
+}
+
+/** A partition of one topic, and not of a later one with the same name. */
+export interface TopicIdPartition {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+}

@@ -2,8 +2,7 @@
 // are read as v3, since versions only append fields.
 
 import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
-import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
-import type { TopicPartition } from './group-request.ts';
+import { type Failure, failure, type PartitionIndex, type TopicPartition } from '@tidemark/core';
 
 export const CONSUMER_PROTOCOL_VERSION = 3;
 

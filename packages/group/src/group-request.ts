@@ -1,6 +1,6 @@
 // Requests to a coordinator and their responses, named as in Kafka's protocol.
 
-import type { Failure, PartitionIndex, TopicId } from '@tidemark/core';
+import type { Failure, PartitionIndex, TopicId, TopicPartition } from '@tidemark/core';
 import type { ConsumerHeartbeat, ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';
 import type { Generation, GroupId, InstanceId, MemberId, RequestId } from './group-ids.ts';
 
@@ -92,11 +92,6 @@ export interface EndTransactionRequest extends Asked<'endTransaction'> {
   readonly commit: boolean;
   /** Approximate limit of the records that one request writes. */
   readonly maxBytes: number;
-}
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: PartitionIndex;
 }
 
 /** With a topic id, offsets of other topics with the same name are excluded. */

@@ -3,7 +3,15 @@
 // Contract: that of `Shard`. Before `activate`, requests are answered with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
 // NOT_COORDINATOR. Reads return committed state.
 
-import { failure, invariant, Timeline, type Failure, type Shard, type ShardTime } from '@tidemark/core';
+import {
+  type Failure,
+  failure,
+  invariant,
+  type Shard,
+  type ShardTime,
+  Timeline,
+  type TopicPartition,
+} from '@tidemark/core';
 import { ClassicGroup } from './classic-group.ts';
 import { ClassicGroups } from './classic-groups.ts';
 import { describeConsumerGroup, listedConsumerGroup } from './consumer/consumer-description.ts';
@@ -24,7 +32,6 @@ import type {
   GroupReply,
   GroupRequest,
   OffsetPlace,
-  TopicPartition,
 } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 import { endTransaction } from './handlers/end-transaction.ts';

@@ -1,7 +1,6 @@
 // Encodes a partition as a map key. The partition number comes first, because a committed topic name may be any string, even with a `:`.
 
-import type { PartitionIndex } from '@tidemark/core';
-import type { TopicPartition } from './group-request.ts';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 
 export function offsetKey({ topic, partition }: TopicPartition): string {
   return `${partition}:${topic}`;

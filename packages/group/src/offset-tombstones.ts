@@ -1,8 +1,8 @@
 // Records that remove committed offsets.
 
+import type { TopicPartition } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { CommittedOffset, OffsetRecord } from './group-record.ts';
-import type { TopicPartition } from './group-request.ts';
 import { parseOffsetKey } from './offset-key.ts';
 
 /** Tombstones for the first `maxRecords` matching offsets. */

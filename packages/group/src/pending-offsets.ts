@@ -4,10 +4,9 @@
 // Contract: the offset that was sent last counts. A commit, with or without a transaction, and a deletion remove the pending offsets that were
 // sent before. Their order is that of their records, so it survives compaction and a change of coordinator.
 
-import { Timeline, type PartitionIndex } from '@tidemark/core';
+import { type PartitionIndex, Timeline, type TopicPartition } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { GroupRecord, PendingOffset, PendingOffsetRecord } from './group-record.ts';
-import type { TopicPartition } from './group-request.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 
 interface Entry {

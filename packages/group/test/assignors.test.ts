@@ -1,4 +1,5 @@
-import type { PartitionIndex } from '@tidemark/core';
+import { expect } from 'chai';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import {
   cooperativeStickyAssignor,
   rangeAssignor,
@@ -10,9 +11,7 @@ import {
   type InstanceId,
   type MemberId,
   type PartitionCounts,
-  type TopicPartition,
 } from '@tidemark/group';
-import { expect } from 'chai';
 import fc from 'fast-check';
 
 const topicNames = ['a', 'b', 'c', 'd'];

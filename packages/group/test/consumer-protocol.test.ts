@@ -1,4 +1,5 @@
-import { isFailure, type PartitionIndex } from '@tidemark/core';
+import { expect } from 'chai';
+import { isFailure, type PartitionIndex, type TopicPartition } from '@tidemark/core';
 import {
   assignorMembers,
   decodeAssignment,
@@ -9,9 +10,7 @@ import {
   encodeSubscription,
   type MemberId,
   type Subscription,
-  type TopicPartition,
 } from '@tidemark/group';
-import { expect } from 'chai';
 import fc from 'fast-check';
 
 const unhex = (text: string): Uint8Array => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'));

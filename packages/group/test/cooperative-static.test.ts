@@ -1,7 +1,8 @@
 // Static members (KIP-345) with the cooperative protocol (KIP-429). A member confirms revocations by rejoining, but a static member may
 // restart before that.
 
-import type { PartitionIndex } from '@tidemark/core';
+import { expect } from 'chai';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import {
   assignorMembers,
   cooperativeStickyAssignor,
@@ -16,9 +17,7 @@ import {
   type JoinResponse,
   type MemberId,
   type RequestId,
-  type TopicPartition,
 } from '@tidemark/group';
-import { expect } from 'chai';
 import { Coordinator } from './coordinator.ts';
 
 const groupId = 'g' as GroupId;

@@ -1,7 +1,7 @@
 // A simulated consumer with the eager protocol: joins, syncs, and sends heartbeats and commits. It repeats unanswered requests and
 // handles errors like Kafka's consumer.
 
-import { invariant, type ErrorName } from '@tidemark/core';
+import { type ErrorName, invariant, type TopicPartition } from '@tidemark/core';
 import {
   assignorMembers,
   decodeAssignment,
@@ -16,7 +16,6 @@ import {
   type JoinedMember,
   type MemberId,
   type RequestId,
-  type TopicPartition,
 } from '@tidemark/group';
 import type { SeededPrng } from './seeded-prng.ts';
 

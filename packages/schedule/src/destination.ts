@@ -1,13 +1,8 @@
 // A partition that scheduled records are delivered to, and how far its schedules have got.
 
-import type { LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, TopicId } from '@tidemark/core';
+import type { LeaderEpoch, Offset, ProducerEpoch, TopicIdPartition } from '@tidemark/core';
 import { RecurringRecords } from './recurring-records.ts';
 import { WaitingRecords, type WaitingRecord } from './waiting-records.ts';
-
-export interface Destination {
-  readonly topicId: TopicId;
-  readonly partition: PartitionIndex;
-}
 
 /** Where the record is in the log of its topic. Positions increase in the order of the log, also after an unclean election. */
 export interface SourcePosition {
@@ -36,7 +31,7 @@ export const NO_PROGRESS: Progress = {
 };
 
 export interface DestinationState {
-  readonly destination: Destination;
+  readonly destination: TopicIdPartition;
   readonly waiting: WaitingRecords;
   readonly recurring: RecurringRecords;
   /** Offsets of cancelled records, oldest first. See `cancellations.ts`. */
@@ -48,7 +43,7 @@ export interface DestinationState {
   isAdmitting: boolean;
 }
 
-export function newDestination(destination: Destination): DestinationState {
+export function newDestination(destination: TopicIdPartition): DestinationState {
   return {
     destination,
     waiting: new WaitingRecords(),

@@ -1,4 +1,4 @@
-export type { Destination, SourcePosition } from './destination.ts';
+export type { SourcePosition } from './destination.ts';
 export { checkOwner, type Requester } from './ownership.ts';
 export type { ScheduleSettings } from './schedule-decision.ts';
 export { decodeScheduleRecord, encodeScheduleRecord, type ScheduleRecord } from './schedule-record.ts';

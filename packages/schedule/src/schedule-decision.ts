@@ -1,20 +1,19 @@
 // Decides on requests: which records to write, and the response. If nothing changes but the state is not committed yet, the progress of the
 // destination is written again, so that the response waits for it.
 
-import type { Offset } from '@tidemark/core';
+import type { Offset, TopicIdPartition } from '@tidemark/core';
 import { nextToForget, rememberedFrom } from './cancellations.ts';
-import { cancelRecurring, checkOwnerLimit, endOccurrence, removal, repeat } from './recurring-decision.ts';
 import {
   deliveringCount,
   isAfter,
   NO_PROGRESS,
   sequenceAfter,
-  type Destination,
   type DestinationState,
   type Progress,
   type SourcePosition,
 } from './destination.ts';
 import { checkOwner } from './ownership.ts';
+import { cancelRecurring, checkOwnerLimit, endOccurrence, removal, repeat } from './recurring-decision.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type {
   DeliveryId,
@@ -223,7 +222,7 @@ function removals({ destination, waiting, progress }: DestinationState): readonl
 }
 
 function progressOf(
-  { destination, progress }: { readonly destination: Destination; readonly progress: Progress },
+  { destination, progress }: { readonly destination: TopicIdPartition; readonly progress: Progress },
   changes: Partial<Progress> = {},
 ): ScheduleRecord {
   return { type: 'progress', destination, progress: { ...progress, ...changes } };

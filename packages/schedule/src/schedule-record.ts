@@ -18,10 +18,10 @@ import {
   type Owner,
 } from '@tidemark/codec';
 import {
-  failure,
   type DecodedRecord,
   type EncodedRecord,
   type Failure,
+  failure,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
@@ -29,8 +29,9 @@ import {
   type ProducerId,
   type TimestampMs,
   type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
-import type { Destination, Progress, SourcePosition } from './destination.ts';
+import type { Progress, SourcePosition } from './destination.ts';
 
 /** Replaces a waiting record with the same offset. */
 export interface WaitingContents {
@@ -44,7 +45,7 @@ export interface WaitingContents {
 }
 
 interface OfRecurring {
-  readonly destination: Destination;
+  readonly destination: TopicIdPartition;
   readonly name: string;
 }
 
@@ -60,15 +61,15 @@ export interface RecurringContents {
 }
 
 interface OfRecord {
-  readonly destination: Destination;
+  readonly destination: TopicIdPartition;
   readonly offset: Offset;
 }
 
 export type ScheduleRecord =
   | { readonly type: 'producer'; readonly producerId: ProducerId }
-  | { readonly type: 'progress'; readonly destination: Destination; readonly progress: Progress }
+  | { readonly type: 'progress'; readonly destination: TopicIdPartition; readonly progress: Progress }
   /** A tombstone of the progress. Everything else of the destination has been removed before. */
-  | { readonly type: 'forgotten'; readonly destination: Destination }
+  | { readonly type: 'forgotten'; readonly destination: TopicIdPartition }
   | ({ readonly type: 'waiting' } & OfRecord & WaitingContents)
   | ({ readonly type: 'cancelled' } & OfRecord)
   /** A tombstone. */
@@ -84,7 +85,7 @@ const keyTypes = { producer: 0, progress: 1, record: 2, recurring: 3, occurrence
 /** Of a waiting record. All other values have version 0. */
 const valueVersions = { waiting: 0, cancelled: 1 } as const;
 
-const destinationCodec = struct<Destination>({
+const destinationCodec = struct<TopicIdPartition>({
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),
 });

@@ -1,8 +1,16 @@
 // The requests to the coordinator of a partition of `__schedules`.
 
 import type { Owner } from '@tidemark/codec';
-import type { Failure, Offset, ProducerEpoch, ProducerId, RequestId, TimestampMs } from '@tidemark/core';
-import type { Destination, SourcePosition } from './destination.ts';
+import type {
+  Failure,
+  Offset,
+  ProducerEpoch,
+  ProducerId,
+  RequestId,
+  TimestampMs,
+  TopicIdPartition,
+} from '@tidemark/core';
+import type { SourcePosition } from './destination.ts';
 import type { Requester } from './ownership.ts';
 import type { Pause, RecurringRecord } from './recurring-records.ts';
 
@@ -34,18 +42,18 @@ interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
   /** In the order of their positions. Returns the last accepted position and the number of waiting records, also without records. */
-  readonly accept: { readonly destination: Destination; readonly records: readonly ScheduledRecord[] };
-  readonly cancel: Change & { readonly destination: Destination; readonly offset: Offset };
+  readonly accept: { readonly destination: TopicIdPartition; readonly records: readonly ScheduledRecord[] };
+  readonly cancel: Change & { readonly destination: TopicIdPartition; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
   readonly reschedule: Change & {
-    readonly destination: Destination;
+    readonly destination: TopicIdPartition;
     readonly offset: Offset;
     readonly dueMs: TimestampMs;
     readonly payload: Uint8Array;
   };
   /** Adds or replaces a recurring record. */
   readonly repeat: Change & {
-    readonly destination: Destination;
+    readonly destination: TopicIdPartition;
     /** Unique per destination. */
     readonly name: string;
     /** A Quartz or Unix cron expression. */
@@ -57,19 +65,19 @@ interface Requests {
     readonly samePayloadAt?: number | undefined;
     readonly owner?: Owner | undefined;
   };
-  readonly cancelRecurring: Change & { readonly destination: Destination; readonly name: string };
+  readonly cancelRecurring: Change & { readonly destination: TopicIdPartition; readonly name: string };
   /** The decision on `onRecurringDue`: begins the delivery of the record, unless there is a `pause` or the record has changed. */
   readonly admit: {
-    readonly destination: Destination;
+    readonly destination: TopicIdPartition;
     readonly record: RecurringRecord;
     readonly pause: Pause | undefined;
   };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
-  readonly forget: { readonly destination: Destination };
+  readonly forget: { readonly destination: TopicIdPartition };
   /** The records of this delivery are committed in the log of the topic. */
-  readonly delivered: { readonly destination: Destination } & DeliveryId;
+  readonly delivered: { readonly destination: TopicIdPartition } & DeliveryId;
   /** The log of the topic has lost earlier deliveries, and refuses this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
-  readonly restartSequence: { readonly destination: Destination } & DeliveryId;
+  readonly restartSequence: { readonly destination: TopicIdPartition } & DeliveryId;
 }
 
 /** For a record that does not wait and is not known to be cancelled. NOT_WAITING: it was either delivered or cancelled. */

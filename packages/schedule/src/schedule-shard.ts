@@ -3,16 +3,20 @@
 // Contract: that of `Shard`, and `ScheduleEvents`. Due times are compared with the wall clock, because they are set by clients.
 
 import {
+  type Failure,
   invariant,
   NO_OUTPUT,
-  partitionName,
-  type Failure,
   type Offset,
+  partitionName,
   type ProducerEpoch,
   type ProducerId,
+  type TopicIdPartition,
+  type Shard,
+  type ShardOutput,
+  type ShardTime,
 } from '@tidemark/core';
-import type { Shard, ShardOutput, ShardTime } from '@tidemark/core';
-import { deliveringCount, sequenceAfter, type Destination, type DestinationState } from './destination.ts';
+import { deliveringCount, sequenceAfter, type DestinationState } from './destination.ts';
+import type { RecurringRecord } from './recurring-records.ts';
 import {
   beginDelivery,
   beginOccurrence,
@@ -20,7 +24,6 @@ import {
   type ScheduleDecision,
   type ScheduleSettings,
 } from './schedule-decision.ts';
-import type { RecurringRecord } from './recurring-records.ts';
 import { decodeScheduleRecord, encodeScheduleRecord, type ScheduleRecord } from './schedule-record.ts';
 import type { DeliveryId, ScheduleReply, ScheduleRequest, ScheduleRequestOf } from './schedule-request.ts';
 import { ScheduleState } from './schedule-state.ts';
@@ -36,7 +39,7 @@ export type ScheduleOutput = ShardOutput<ScheduleTypes>;
 
 /** The records are to be appended to the destination in one batch, in this order. */
 export interface Delivery extends DeliveryId {
-  readonly destination: Destination;
+  readonly destination: TopicIdPartition;
   readonly producerId: ProducerId;
   readonly records: readonly WaitingRecord[];
 }
@@ -48,7 +51,7 @@ export interface ScheduleEvents {
    * A recurring record is next. The caller must decide promptly, outside this call, whether it may be written, and send `admit` once. A delivery
    * that has begun cannot be given up, because an earlier attempt may still arrive and use its sequence.
    */
-  readonly onRecurringDue: (destination: Destination, record: RecurringRecord) => void;
+  readonly onRecurringDue: (destination: TopicIdPartition, record: RecurringRecord) => void;
 }
 
 /** The wall clock may be set forward while records wait for it. */
@@ -169,17 +172,17 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
   }
 
   /** The partitions that have waiting records, or had some. */
-  get destinations(): readonly Destination[] {
+  get destinations(): readonly TopicIdPartition[] {
     return Array.from(this.#state.destinations, ({ destination }) => destination);
   }
 
   /** The waiting record with this offset. May be a few milliseconds ahead of the committed state, like `list`. */
-  find(destination: Destination, offset: Offset): WaitingRecord | undefined {
+  find(destination: TopicIdPartition, offset: Offset): WaitingRecord | undefined {
     return this.#state.of(destination).waiting.get(offset);
   }
 
   /** Waiting records from `fromOffset` on, in the order of their offsets. */
-  list(destination: Destination, fromOffset: Offset, maxCount: number): readonly WaitingRecord[] {
+  list(destination: TopicIdPartition, fromOffset: Offset, maxCount: number): readonly WaitingRecord[] {
     const listed: WaitingRecord[] = [];
     for (const record of this.#state.of(destination).waiting.list(fromOffset)) {
       if (listed.length >= maxCount) break;
@@ -192,7 +195,7 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
    * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Records in the topic's log
    * from this sequence on are already delivered.
    */
-  count(destination: Destination): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
+  count(destination: TopicIdPartition): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
     const { waiting, progress } = this.#state.of(destination);
     const { producerEpoch, nextSequence, delivering, recurring } = progress;
     const inDelivery = recurring === undefined ? delivering.length : 0;
@@ -204,17 +207,17 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
   }
 
   /** The records that have left `list`, and whose delivery is not confirmed yet. */
-  delivering(destination: Destination): readonly WaitingRecord[] {
+  delivering(destination: TopicIdPartition): readonly WaitingRecord[] {
     const { progress, delivering } = this.#state.of(destination);
     return progress.recurring === undefined ? delivering : [];
   }
 
-  listRecurring(destination: Destination): readonly RecurringRecord[] {
+  listRecurring(destination: TopicIdPartition): readonly RecurringRecord[] {
     return this.#state.of(destination).recurring.list();
   }
 
   /** The reason with which `admit` has paused a recurring record. Undefined again after its next delivery. */
-  pauseReason(destination: Destination, name: string): Failure | undefined {
+  pauseReason(destination: TopicIdPartition, name: string): Failure | undefined {
     return this.#state.of(destination).recurring.pauseReason(name);
   }
 

@@ -1,11 +1,10 @@
 // The state of a partition of `__schedules`: what its records say about each destination. Contains uncommitted changes, which can be undone.
 
-import { DeadlineQueue, partitionName, type ProducerId } from '@tidemark/core';
+import { DeadlineQueue, partitionName, type ProducerId, type TopicIdPartition } from '@tidemark/core';
 import {
   deliveringCount,
   isAfter,
   newDestination,
-  type Destination,
   type DestinationState,
   type Progress,
 } from './destination.ts';
@@ -45,7 +44,7 @@ export class ScheduleState {
   }
 
   /** An empty state if no record has the destination. */
-  of(destination: Destination): DestinationState {
+  of(destination: TopicIdPartition): DestinationState {
     return this.#destinations.get(nameOf(destination)) ?? newDestination(destination);
   }
 
@@ -106,7 +105,7 @@ export class ScheduleState {
   }
 }
 
-const nameOf = ({ topicId, partition }: Destination): string => partitionName(topicId, partition);
+const nameOf = ({ topicId, partition }: TopicIdPartition): string => partitionName(topicId, partition);
 
 function apply(state: DestinationState, record: OfDestination, storedAt: number): Undo {
   switch (record.type) {

@@ -3,12 +3,12 @@
 
 import {
   decodeUtf8,
+  type EncodedRecord,
   encodeUtf8,
+  type ErrorName,
   failedReplies,
   failure,
   invariant,
-  type EncodedRecord,
-  type ErrorName,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
@@ -16,12 +16,12 @@ import {
   type RequestId,
   type ShardTime,
   type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import {
   decodeScheduleRecord,
   ScheduleShard,
   type Delivery,
-  type Destination,
   type Pause,
   type RecurringRecord,
   type ScheduledRecord,
@@ -32,7 +32,7 @@ import {
   type ScheduleSettings,
 } from '@tidemark/schedule';
 
-export const orders: Destination = {
+export const orders: TopicIdPartition = {
   topicId: 'AAAAAAAAAAAAAAAAAAAAAQ' as TopicId,
   partition: 3 as PartitionIndex,
 };
@@ -96,7 +96,7 @@ export class Schedules {
   isFull = false;
   /** Decides on due recurring records. */
   pauseOf: (record: RecurringRecord) => Pause | undefined = () => undefined;
-  readonly #due: (readonly [Destination, RecurringRecord])[] = [];
+  readonly #due: (readonly [TopicIdPartition, RecurringRecord])[] = [];
   #endOffset: number;
   #held: ScheduleOutput[] = [];
   #nextRequestId = 1;

@@ -4,7 +4,6 @@ export {
   hasPartition,
   listPartitions,
   NO_PARTITIONS,
-  type TopicPartition,
   type TransactionPartitions,
 } from './transaction-partitions.ts';
 export type * from './transaction-request.ts';

@@ -1,11 +1,6 @@
 // The partitions of a transaction, by topic. Values are never changed, so that two states can share them.
 
-import type { PartitionIndex } from '@tidemark/core';
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: PartitionIndex;
-}
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<PartitionIndex>>;
 

@@ -1,7 +1,6 @@
 // Requests to a transaction coordinator and their responses, named as in Kafka's protocol.
 
-import type { Failure, ProducerEpoch, ProducerId, RequestId } from '@tidemark/core';
-import type { TopicPartition } from './transaction-partitions.ts';
+import type { Failure, ProducerEpoch, ProducerId, RequestId, TopicPartition } from '@tidemark/core';
 import type { ClientTransactionVersion, TransactionalId } from './transaction.ts';
 
 interface Asked<T extends string> {

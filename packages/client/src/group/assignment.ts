@@ -1,6 +1,6 @@
 // Encodes subscriptions, computes assignments as the group leader, and decodes assignments, using Kafka's ConsumerProtocol and the
 // assignors of `group`. Synchronous.
-import { partitionName, TidemarkError, invariant } from '@tidemark/core';
+import { invariant, partitionName, TidemarkError, type TopicPartition as GroupPlace } from '@tidemark/core';
 import {
   assignorMembers,
   cooperativeStickyAssignor,
@@ -11,8 +11,10 @@ import {
   rangeAssignor,
   roundRobinAssignor,
   stickyAssignor,
+  type Assignor,
+  type AssignorMember,
+  type JoinedMember,
 } from '@tidemark/group';
-import type { Assignor, AssignorMember, JoinedMember, TopicPartition as GroupPlace } from '@tidemark/group';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 const assignors: readonly Assignor[] = [

@@ -3,15 +3,16 @@
 import { type ByteBudget, retried } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';
 import {
-  failure,
-  isFailure,
-  partitionName,
   type ErrorName,
   type Failure,
+  failure,
+  isFailure,
   type Offset,
+  partitionName,
   type ProducerId,
   type TimestampMs,
   type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import { type InternalProducer, type WriteOutcome, readPartition } from '@tidemark/replica';
@@ -20,7 +21,6 @@ import {
   deliveryBatch,
   ScheduleShard,
   type Delivery,
-  type Destination,
   type RecurringRecord,
   type ScheduleRequest,
   type ScheduleSettings,
@@ -84,7 +84,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
   }
 
   /** Why a recurring record is not delivered. Undefined if nothing is known to prevent it. */
-  pauseReason(destination: Destination, record: RecurringRecord): Failure | undefined {
+  pauseReason(destination: TopicIdPartition, record: RecurringRecord): Failure | undefined {
     return (
       this.#parts.admission.denial(destination, record) ?? this.#shard.pauseReason(destination, record.name)
     );
@@ -94,7 +94,11 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
    * Charges the caller for a waiting record that it has the broker write again. Returns THROTTLING_QUOTA_EXCEEDED instead if its quota is used
    * up.
    */
-  chargeMove({ topicId }: Destination, { sizeBytes }: WaitingRecord, caller: Owner): Failure | undefined {
+  chargeMove(
+    { topicId }: TopicIdPartition,
+    { sizeBytes }: WaitingRecord,
+    caller: Owner,
+  ): Failure | undefined {
     const { producer } = this.#parts;
     if (producer.check({ topicId, owner: caller })?.type === 'throttled') {
       return failure(
@@ -127,7 +131,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     if (producerId !== undefined) await this.#tell({ type: 'useProducer', producerId });
   }
 
-  async #admit(destination: Destination, record: RecurringRecord): Promise<void> {
+  async #admit(destination: TopicIdPartition, record: RecurringRecord): Promise<void> {
     const { admission, budget } = this.#parts;
     let takenBytes = 0;
     const read = async (): Promise<Uint8Array | Failure> => {

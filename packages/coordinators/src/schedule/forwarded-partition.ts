@@ -2,13 +2,14 @@
 
 import { Pauses, retried } from '@tidemark/async';
 import {
+  type Failure,
   failure,
   isFailure,
-  partitionName,
-  type Failure,
   type Offset,
+  partitionName,
   type ProducerId,
   type TimestampMs,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import { batchBaseOffset, batchIsControl, isScheduledBatch, readBatchHeader } from '@tidemark/record';
 import {
@@ -20,7 +21,7 @@ import {
   AppendTimes,
   type AppendedRange,
 } from '@tidemark/replica';
-import { readHidden, type Destination, type RequestedRecord } from '@tidemark/schedule';
+import { readHidden, type RequestedRecord } from '@tidemark/schedule';
 import { ScheduleAdmission, type ScheduleForwarderOptions } from './schedule-admission.ts';
 import type { CallAnswer, SentRecord } from './schedule-messages.ts';
 
@@ -47,7 +48,7 @@ export class ForwardedPartition implements PartitionWatcher {
   readonly admission: ScheduleAdmission;
   readonly #partition: Partition;
   readonly #options: ScheduleForwarderOptions;
-  readonly #destination: Destination;
+  readonly #destination: TopicIdPartition;
   readonly #pauses: Pauses;
   /** Everything below is accepted. Undefined before the first answer. */
   #from: Offset | undefined;

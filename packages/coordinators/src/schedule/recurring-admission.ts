@@ -4,12 +4,13 @@
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
+  type Clock,
+  type Failure,
   failure,
   isFailure,
   partitionName,
-  type Clock,
-  type Failure,
   type TimestampMs,
+  type TopicIdPartition,
   type TopicName,
 } from '@tidemark/core';
 import {
@@ -20,7 +21,7 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
-import { decodePayload, type Destination, type Pause, type RecurringRecord } from '@tidemark/schedule';
+import { decodePayload, type Pause, type RecurringRecord } from '@tidemark/schedule';
 
 export interface RecurringAdmissionOptions {
   readonly clock: Clock;
@@ -74,7 +75,7 @@ export class RecurringAdmission {
 
   /** Resolves with undefined if the record is admitted. `read` returns its payload. `previous`: why it was paused until now. */
   async decide(
-    destination: Destination,
+    destination: TopicIdPartition,
     record: RecurringRecord,
     read: () => Promise<Uint8Array | Failure>,
     previous: Failure | undefined,
@@ -85,13 +86,13 @@ export class RecurringAdmission {
   }
 
   /** The error of an owner that has lost its permission. It is known before the record is due. */
-  denial({ topicId }: Destination, { owner }: RecurringRecord): Failure | undefined {
+  denial({ topicId }: TopicIdPartition, { owner }: RecurringRecord): Failure | undefined {
     const blocked = this.#options.producer.check({ topicId, owner });
     return blocked?.type === 'rejected' ? blocked.error : undefined;
   }
 
   #admit(
-    destination: Destination,
+    destination: TopicIdPartition,
     record: RecurringRecord,
     payload: Uint8Array | Failure,
   ): Pause | undefined {
@@ -116,7 +117,7 @@ export class RecurringAdmission {
     return undefined;
   }
 
-  #checkOwner({ topicId }: Destination, { owner }: RecurringRecord): Pause | undefined {
+  #checkOwner({ topicId }: TopicIdPartition, { owner }: RecurringRecord): Pause | undefined {
     const blocked = this.#options.producer.check({ topicId, owner });
     if (blocked === undefined) return undefined;
     if (blocked.type !== 'throttled') {
@@ -130,7 +131,7 @@ export class RecurringAdmission {
     return { reason, scope: 'owner', retryMs: Math.min(blocked.throttleMs, RETRY_MS.owner) };
   }
 
-  #log({ topicId, partition }: Destination, { name }: RecurringRecord, { reason }: Pause): void {
+  #log({ topicId, partition }: TopicIdPartition, { name }: RecurringRecord, { reason }: Pause): void {
     const { clock, image, onPaused } = this.#options;
     const topic = image().topicById(topicId)?.name;
     // The records of a deleted topic are about to be removed.

@@ -3,22 +3,22 @@
 import { ByteBudget } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import {
-  failure,
-  isFailure,
-  partitionName,
-  SCHEDULES_TOPIC,
   type BrokerId,
   type ErrorName,
   type Failure,
+  failure,
+  isFailure,
   type Offset,
+  partitionName,
   type ProducerId,
+  SCHEDULES_TOPIC,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import { checkExpiration, jobHeaders } from '@tidemark/record';
 import type { LeadershipListener } from '@tidemark/replica';
 import {
   checkOwner,
   decodePayload,
-  type Destination,
   type ScheduleShard,
   type ScheduleTypes,
   type WaitingRecord,
@@ -53,7 +53,8 @@ const MAX_LISTED_BYTES = 4 * 1_024 * 1_024;
 const MAX_DELIVERING_BYTES = 8 * 1_024 * 1_024;
 
 /** Selects the partition of `__schedules`. */
-export const scheduleKey = ({ topicId, partition }: Destination): string => partitionName(topicId, partition);
+export const scheduleKey = ({ topicId, partition }: TopicIdPartition): string =>
+  partitionName(topicId, partition);
 
 export class ScheduleCoordinator {
   readonly #options: ScheduleCoordinatorOptions;
@@ -95,7 +96,7 @@ export class ScheduleCoordinator {
   }
 
   /** A waiting record that this broker coordinates, for observers. */
-  find(destination: Destination, offset: Offset): WaitingRecord | undefined {
+  find(destination: TopicIdPartition, offset: Offset): WaitingRecord | undefined {
     const found = this.#coordinator.find(scheduleKey(destination));
     return isFailure(found) ? undefined : found.shard?.find(destination, offset);
   }
@@ -246,7 +247,7 @@ const RESIGNED = failure('NOT_COORDINATOR');
 /** Resolves with the offset of the last accepted control record when the state of the shard is committed. */
 async function committedPosition(
   served: CoordinatedSchedules,
-  destination: Destination,
+  destination: TopicIdPartition,
 ): Promise<Offset | Failure> {
   const response = await ask<'accept'>(served, { type: 'accept', destination, records: [] });
   return response.ok ? response.accepted.offset : response;

@@ -15,8 +15,16 @@ import {
   type FieldCodec,
   type TypeOf,
 } from '@tidemark/codec';
-import type { LeaderEpoch, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId } from '@tidemark/core';
-import type { Destination, Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
+import type {
+  LeaderEpoch,
+  Offset,
+  PartitionIndex,
+  ProducerId,
+  TimestampMs,
+  TopicId,
+  TopicIdPartition,
+} from '@tidemark/core';
+import type { Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
 /** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
 export interface SentRecord extends Omit<ScheduledRecord, 'owner'> {
@@ -25,7 +33,7 @@ export interface SentRecord extends Omit<ScheduledRecord, 'owner'> {
 
 const MAX_INT32 = 2 ** 31 - 1;
 
-const destination = struct<Destination>({
+const destination = struct<TopicIdPartition>({
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),
 });

@@ -6,13 +6,14 @@
 import { RetryPause, type Pauses } from '@tidemark/async';
 import { flag, integer, struct, topicName, uuid } from '@tidemark/codec';
 import {
+  type Failure,
   isFailure,
   OFFSETS_TOPIC,
-  type Failure,
   type PartitionIndex,
   type ProducerEpoch,
   type ProducerId,
   type TopicId,
+  type TopicPartition,
 } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import {
@@ -23,7 +24,6 @@ import {
   type TransactionPartition,
   type TransactionPartitions,
 } from '@tidemark/replica';
-import type { TopicPartition } from '@tidemark/transaction';
 
 export interface MarkerWriterOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */

@@ -1,10 +1,10 @@
 // An assignor maps subscriptions and partition counts to assignments. It is a pure function that the group leader runs. All clients must
 // compute the same result, so it must not depend on the order of the members.
 
-import { type Failure } from '@tidemark/core';
+import type { Failure, TopicPartition } from '@tidemark/core';
 import { decodeSubscription } from '../consumer-protocol.ts';
 import type { InstanceId, MemberId } from '../group-ids.ts';
-import type { JoinedMember, TopicPartition } from '../group-request.ts';
+import type { JoinedMember } from '../group-request.ts';
 import { decodeStickyUserData } from './sticky-user-data.ts';
 
 export interface AssignorMember {

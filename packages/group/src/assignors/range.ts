@@ -2,9 +2,8 @@
 // Topics with the same subscribers and partition count have the same assignment, which joins by key rely on. Kafka's rack awareness is
 // not implemented.
 
-import type { PartitionIndex } from '@tidemark/core';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
-import type { TopicPartition } from '../group-request.ts';
 import { sortedMembers, subscribersByTopic, type Assignor } from './assignor.ts';
 
 export const rangeAssignor: Assignor = {

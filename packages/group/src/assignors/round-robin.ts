@@ -1,8 +1,7 @@
 // Round-robin assignor: assigns all partitions in order to the members in turn, skipping members that do not subscribe to the topic.
 
-import type { PartitionIndex } from '@tidemark/core';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
-import type { TopicPartition } from '../group-request.ts';
 import { sortedMembers, subscribersByTopic, type Assignor } from './assignor.ts';
 
 export const roundRobinAssignor: Assignor = {

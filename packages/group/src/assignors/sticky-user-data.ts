@@ -2,8 +2,8 @@
 // generation.
 
 import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
+import type { TopicPartition } from '@tidemark/core';
 import { readPartitions, writePartitions } from '../consumer-protocol.ts';
-import type { TopicPartition } from '../group-request.ts';
 
 export interface StickyUserData {
   readonly ownedPartitions: readonly TopicPartition[];

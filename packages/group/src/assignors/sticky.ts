@@ -4,9 +4,8 @@
 // Contract: no single move would improve the balance. With equal subscriptions, the counts differ by at most one. Reassigning a result
 // leaves it unchanged.
 
-import type { PartitionIndex } from '@tidemark/core';
+import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
-import type { TopicPartition } from '../group-request.ts';
 import { offsetKey as keyOf } from '../offset-key.ts';
 import {
   compare,

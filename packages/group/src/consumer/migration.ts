@@ -1,7 +1,7 @@
 // Changes a group with members from the classic to the new protocol and back (KIP-848). Members with the other protocol stay in the group.
 // Their assignment continues, and the following rebalance gives them their share.
 
-import { isFailure, type Failure, type TopicId } from '@tidemark/core';
+import { type Failure, isFailure, type TopicId, type TopicPartition } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
 import {
   decodeAssignment,
@@ -12,7 +12,7 @@ import {
 import type { Generation, MemberId } from '../group-ids.ts';
 import type { GroupMember } from '../group-member.ts';
 import type { GroupMetadataRecord, StoredMember } from '../group-record.ts';
-import type { GroupProtocol, TopicPartition } from '../group-request.ts';
+import type { GroupProtocol } from '../group-request.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerRecord, StoredConsumer } from './consumer-record.ts';
 import { parsePartitionKey, partitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';

@@ -1,13 +1,8 @@
 // A partition as a key of maps and sets. Partitions are identified by topic ID, so that a recreated topic has other partitions.
 
-import type { Brand, PartitionIndex, TopicId } from '@tidemark/core';
+import type { Brand, PartitionIndex, TopicId, TopicIdPartition } from '@tidemark/core';
 
 export type PartitionKey = Brand<string, 'PartitionKey'>;
-
-export interface TopicIdPartition {
-  readonly topicId: TopicId;
-  readonly partition: PartitionIndex;
-}
 
 export type PartitionSet = ReadonlySet<PartitionKey>;
 

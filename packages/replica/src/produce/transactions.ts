@@ -1,7 +1,7 @@
 // The interface between the transaction coordinator and the partitions of a transaction. The coordinator implements `TransactionGate`, and
 // writes markers with `ReplicaManager.appendMarker`.
 
-import type { Failure, PartitionIndex, ProducerEpoch, ProducerId, TopicId, TopicName } from '@tidemark/core';
+import type { Failure, ProducerEpoch, ProducerId, TopicIdPartition, TopicName } from '@tidemark/core';
 
 /** Ends the transaction of a producer in one partition (KIP-98). */
 export interface TransactionMarker {
@@ -18,10 +18,8 @@ export interface TransactionMarker {
   readonly committed: boolean;
 }
 
-export interface TransactionPartition {
+export interface TransactionPartition extends TopicIdPartition {
   readonly topic: TopicName;
-  readonly topicId: TopicId;
-  readonly partition: PartitionIndex;
 }
 
 export interface TransactionJoin {

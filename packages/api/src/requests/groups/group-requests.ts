@@ -1,16 +1,14 @@
 // Shared by the consumer group handlers: calls the coordinator and validates group ids and partitions.
 
 import type { ResponseOf } from '@tidemark/coordinators';
-import { failure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
-import type {
-  GroupId,
-  GroupReply,
-  InstanceId,
-  MemberId,
-  OffsetPlace,
-  Outcome,
-  TopicPartition,
-} from '@tidemark/group';
+import {
+  type Failure,
+  failure,
+  type PartitionIndex,
+  type TopicId,
+  type TopicPartition,
+} from '@tidemark/core';
+import type { GroupId, GroupReply, InstanceId, MemberId, OffsetPlace, Outcome } from '@tidemark/group';
 import {
   failureDetail,
   type GroupPartitionOutput,
