@@ -20,7 +20,7 @@ import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices } from './grpc/services.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
-import { canonicalAddress } from './security/canonical-address.ts';
+import { canonicalAddress } from './security/callers.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
 import type { TokenVerifier } from './security/token-verifier.ts';
 

@@ -1,9 +1,9 @@
 // The log consists of JSON lines with level, time and node. Repeated lines are counted instead of written, except for fatal ones.
-import { expect } from 'chai';
 import { setTimeout } from 'node:timers/promises';
 import { Metadata } from '@grpc/grpc-js';
+import { expect } from 'chai';
+import { requestIdOf } from '../src/grpc/unary-call.ts';
 import { createLogger } from '../src/process/logger.ts';
-import { requestIdOf } from '../src/grpc/request-id.ts';
 
 function recorder(level = 'info', burst = 3, windowMs = 40) {
   const lines: Record<string, unknown>[] = [];

@@ -1,10 +1,10 @@
 // The partition directories of a log folder, and which of them the folder has created. Contract: only those are ever deleted; others are
 // left alone, or renamed if their name is needed. A directory that was created and is gone is lost, not new.
 
-import { TidemarkError, type Disk, type TopicId } from '@tidemark/core';
+import { TidemarkError, type Disk, type TopicId, decodeUtf8, encodeUtf8, isTopicId } from '@tidemark/core';
+import { readWholeFile, replaceFile } from './disk/atomic-file.ts';
 import type { FolderCheckpoints } from './disk/folder-checkpoints.ts';
 import type { FolderContext } from './folder-context.ts';
-import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts';
 import {
   isDeletedFolderName,
   isRenamedFrom,
@@ -13,7 +13,12 @@ import {
   type PartitionName,
 } from './partition-name.ts';
 import { lostData } from './recovery/lost-data.ts';
-import { ACCEPT_LOSS_FILE, isFileOfLog, parseSegmentFile } from './segment/segment-files.ts';
+import {
+  ACCEPT_LOSS_FILE,
+  isFileOfLog,
+  parseSegmentFile,
+  PARTITION_METADATA_FILE,
+} from './segment/segment-files.ts';
 
 /** A partition that has a directory in this folder, or has lost it. It need not be open. */
 export interface HostedPartition extends PartitionName {
@@ -184,3 +189,21 @@ const hosted = (name: string, topicId: TopicId | undefined): HostedPartition => 
   ...parsePartitionName(name)!,
   topicId,
 });
+
+/**
+ * `partition.metadata` in Kafka's text format: the topic id of a partition directory. Contract: written before the first append and never
+ * changed. A directory with another topic id is not opened.
+ */
+const METADATA = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/;
+
+/** Undefined if the file is missing or unreadable. */
+export async function readPartitionMetadata(disk: Disk, directory: string): Promise<TopicId | undefined> {
+  const bytes = await readWholeFile(disk, `${directory}/${PARTITION_METADATA_FILE}`, 4096);
+  const id = bytes === undefined ? undefined : METADATA.exec(decodeUtf8(bytes))?.[1];
+  return id !== undefined && isTopicId(id) ? id : undefined;
+}
+
+export async function writePartitionMetadata(disk: Disk, directory: string, topicId: TopicId): Promise<void> {
+  const text = `version: 0\ntopic_id: ${topicId}`;
+  await replaceFile(disk, directory, PARTITION_METADATA_FILE, encodeUtf8(text));
+}

@@ -2,8 +2,9 @@
 // links inside the folder are followed, because only the operator can create them. Every failure is a DiskError.
 
 import { close, constants, fsync, open } from 'node:fs';
-import { lstat, mkdir, readdir, rename, rm, stat, unlink, utimes } from 'node:fs/promises';
+import { lstat, mkdir, readdir, rename, rm, stat, unlink, utimes, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import type { LogDirSpace } from '@tidemark/api';
 import {
   DiskError,
   type DirectoryEntry,
@@ -184,4 +185,10 @@ async function makeSynced(folder: string): Promise<void> {
     return;
   }
   await syncNames(dirname(folder));
+}
+
+/** Returns the space of the file system that contains `path`. Rejects with the file system's error. */
+export async function logDirSpace(path: string): Promise<LogDirSpace> {
+  const { blocks, bavail, bsize } = await statfs(path);
+  return { path, totalBytes: blocks * bsize, usableBytes: bavail * bsize };
 }

@@ -1,6 +1,7 @@
 // Serves a request of the API as a unary gRPC call: passes it on and converts thrown errors into a gRPC status. Bugs are reported to the
 // process.
 
+import { randomBytes } from 'node:crypto';
 import { status, type handleUnaryCall, type Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
@@ -14,7 +15,6 @@ import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
-import { requestIdOf } from './request-id.ts';
 
 /**
  * Converts a thrown error into a gRPC status. Anything other than an operating error is a bug: it is reported to `onFatal`, and the client
@@ -90,4 +90,18 @@ export function unaryCall<Context extends ProcessContext, Request extends object
     };
     void answer();
   };
+}
+
+/**
+ * Identifies a request in this node's log and in the response for an internal error. Uses the client's `x-request-id` if it is valid, or
+ * else generates a random id when one is needed.
+ */
+export const REQUEST_ID_KEY = 'x-request-id';
+
+/** Client ids are written to the log, so only short ids without special characters are accepted. */
+const PLAIN = /^[\w.:-]{1,64}$/;
+
+export function requestIdOf(metadata: Metadata): string {
+  const [sent] = metadata.get(REQUEST_ID_KEY);
+  return typeof sent === 'string' && PLAIN.test(sent) ? sent : randomBytes(8).toString('hex');
 }

@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { LogDirSpace } from '@tidemark/api';
 import type { DiskStatus } from '@tidemark/node';
-import { logDirSpace } from '../disk/log-dir-space.ts';
+import { logDirSpace } from '../disk/node-disk.ts';
 import { one, type AddGauge } from './gauge.ts';
 
 /** After this time a scrape reports the previous size and free space, in ms. */

@@ -18,8 +18,7 @@ import {
   type NodeObserver,
 } from '@tidemark/node';
 import { LevelStore } from '../disk/level-store.ts';
-import { logDirSpace } from '../disk/log-dir-space.ts';
-import { NodeDisk } from '../disk/node-disk.ts';
+import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { Listeners } from '../listeners/listeners.ts';
 import { Readiness } from '../listeners/readiness.ts';

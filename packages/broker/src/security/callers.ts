@@ -1,5 +1,6 @@
 // Remembers the identity of each call. The security gate determines it once.
 
+import { isIP } from 'node:net';
 import type { Caller } from '@tidemark/api';
 import type { AnyCall } from './gated-services.ts';
 
@@ -11,3 +12,10 @@ export function rememberCaller(call: AnyCall, caller: Caller): void {
 
 /** Returns undefined for calls that did not pass a gate. */
 export const callerOf = (call: object): Caller | undefined => callers.get(call);
+
+/** Returns an IP address as callers' addresses are written, or undefined if the text is no IP address. */
+export function canonicalAddress(address: string): string | undefined {
+  // Socket addresses have no zone, and neither do addresses in URLs.
+  if (isIP(address) === 0 || address.includes('%')) return undefined;
+  return isIP(address) === 4 ? address : new URL(`http://[${address}]`).hostname.slice(1, -1);
+}

@@ -10,11 +10,10 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { NO_ACCESS, type AccessImage } from '../access.ts';
-import { deadLetterOwnerTable, type DeadLetterOwner } from '../dead-letter-owners.ts';
 import type { Endpoint } from '../fields.ts';
-import { groupConfigTable } from '../group-configs.ts';
 import { formatLevels, type Format } from '../metadata-version.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
+import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';

@@ -2,8 +2,7 @@
 
 import { nullable, ownerCodec, text, uuid } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
-import { deadLetterOwnerTable } from '../dead-letter-owners.ts';
-import { groupConfigTable } from '../group-configs.ts';
+import { deadLetterOwnerTable, groupConfigTable } from '../image/group-tables.ts';
 import { changedValues, record } from './record.ts';
 
 /** A null `value` removes the override. */

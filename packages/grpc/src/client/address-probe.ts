@@ -1,10 +1,9 @@
 // Determines why an address does not respond. grpc-js reports refused connections, TLS failures and servers with other protocols with
 // similar messages. The probe opens its own connection and checks the first bytes. It is only used for error messages.
-import { Socket, connect } from 'node:net';
+import { Socket, connect, isIP } from 'node:net';
 import { TLSSocket, connect as connectTls } from 'node:tls';
 import { credentials as grpcCredentials, experimental, type ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@tidemark/core';
-import { hostNameOf } from './host-name.ts';
 import { nodeClock } from './node-clock.ts';
 
 export type AddressState =
@@ -253,4 +252,10 @@ function protocolOf(received: Buffer): Greeted | undefined {
 function kafkaAnswer(received: Buffer): Greeted | undefined {
   if (received.length < 8) return undefined;
   return received.readInt32BE(4) === CORRELATION_ID ? 'kafka' : 'other';
+}
+
+/** The host name in `host:port`. Undefined for an IP address, which needs no DNS lookup. */
+export function hostNameOf(address: string): string | undefined {
+  const host = experimental.splitHostPort(address)?.host;
+  return host !== undefined && isIP(host) === 0 ? host : undefined;
 }

@@ -3,15 +3,23 @@
 // CONNECTING forever (grpc-node#2785; keepalive does not help). If the peer refused a connection before that, it stays in
 // TRANSIENT_FAILURE.
 import { lookup } from 'node:dns/promises';
-import { Client, Metadata, connectivityState, credentials } from '@grpc/grpc-js';
-import type { ChannelCredentials, ClientDuplexStream, ClientUnaryCall, Interceptor } from '@grpc/grpc-js';
-import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
+import {
+  Client,
+  Metadata,
+  connectivityState,
+  credentials,
+  type ChannelCredentials,
+  type ClientDuplexStream,
+  type ClientUnaryCall,
+  type Interceptor,
+} from '@grpc/grpc-js';
+import { MAX_TIMER_MS, TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
+import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
 import { allowOwnFrames } from '../grpc-internals/own-frames.ts';
-import { probeAddress, type AddressFinding } from './address-probe.ts';
+import { probeAddress, type AddressFinding, hostNameOf } from './address-probe.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
-import { hostNameOf } from './host-name.ts';
 import { nodeClock } from './node-clock.ts';
 import { errorFromStatus } from './status-error.ts';
 
@@ -289,4 +297,13 @@ function metadataOf(headers: CallHeaders = {}): Metadata {
 function abortReason(signal: AbortSignal): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new Error('aborted', { cause: reason });
+}
+
+/**
+ * TLS credentials for a channel. Unlike the credentials of grpc-js, they read the certificates for each connection, and never send an IP
+ * address as the server name.
+ */
+export function tlsCredentials(options: Omit<TlsConnectionOptions, 'alpn'>): ChannelCredentials {
+  const withHttp2 = { ...options, alpn: ['h2'] };
+  return new ConnectorCredentials((socket, host) => secureConnection(withHttp2, socket, host));
 }

@@ -1,8 +1,8 @@
 // The internal members of grpc-js's server calls that Tidemark uses. See README.md.
 
-import type { ServerInterceptingCall, ServerInterceptor, status } from '@grpc/grpc-js';
 import { constants } from 'node:http2';
-import { requireInternal } from './require-internal.ts';
+import type { ServerInterceptingCall, ServerInterceptor, status } from '@grpc/grpc-js';
+import { invariant } from '@tidemark/core';
 
 /** The part of an HTTP/2 server stream that is used. */
 interface CallStream {
@@ -95,3 +95,8 @@ export function disableReadAhead(call: object): void {
 /** The name of a connection's peer, as `call.getPeer()` returns it. */
 export const peerName = (remoteAddress: string, remotePort: number | undefined): string =>
   `${remoteAddress}:${remotePort}`;
+
+/** Checks that grpc-js still has an internal member. */
+export function requireInternal(isThere: boolean, member: string): asserts isThere {
+  invariant(isThere, `@grpc/grpc-js has ${member}, which packages/grpc/src/grpc-internals uses`);
+}

@@ -1,28 +1,26 @@
 // Observes every replica of a simulated cluster and runs the checkers after each event. Pass it the observer events of each incarnation in
 // order. It maintains the replica views, the history of all logs and the committed log.
 
-import { type Offset, type Term } from '@tidemark/core';
-import {
-  type Entry,
-  type LogPosition,
-  type RaftObserver,
-  type ReplicaKey,
-  type Role,
-  type SnapshotId,
-  type VoterSet,
+import type { Offset, Term } from '@tidemark/core';
+import type {
+  Entry,
+  LogPosition,
+  RaftObserver,
+  ReplicaKey,
+  Role,
+  SnapshotId,
+  VoterSet,
 } from '@tidemark/raft';
-import { type Checker, type CheckerState } from './checker.ts';
-import { electionSafety } from './election-safety.ts';
-import { leaderAppendOnly } from './leader-append-only.ts';
-import { leaderCommit } from './leader-commit.ts';
-import { leaderCompleteness } from './leader-completeness.ts';
-import { oneVotePerTerm } from './one-vote-per-term.ts';
-import { stateMachineSafety } from './state-machine-safety.ts';
-import { voterChange } from './voter-change.ts';
+import type { Checker, CheckerState } from './checker.ts';
 import { CommittedLog } from './committed-log.ts';
+import { leaderAppendOnly } from './leader-append-only.ts';
 import { LogHistory, nameOf, prefixOf } from './log-history.ts';
+import { oneVotePerTerm } from './one-vote-per-term.ts';
+import { electionSafety, leaderCommit, leaderCompleteness } from './raft-leader-checks.ts';
 import { ReplicaView } from './replica-view.ts';
-import { type Report } from './violations.ts';
+import { stateMachineSafety } from './state-machine-safety.ts';
+import type { Report } from './violations.ts';
+import { voterChange } from './voter-change.ts';
 
 export class ClusterChecks {
   readonly #report: Report;
