@@ -2,9 +2,10 @@
 // when the parent process exits.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve as resolvePath } from 'node:path';
 import { createInterface } from 'node:readline';
 
 /** `host:port` by listener name. */
@@ -18,6 +19,15 @@ export interface Listeners {
 export interface ServerOptions {
   /** Node.js options and the script of the `tidemark` command. */
   readonly command: readonly string[];
+  /** The Node.js binary. Default: that of this process. */
+  readonly execPath?: string | undefined;
+  /** The server is killed if a start or a clean shutdown takes longer. Default: no limit. */
+  readonly timeoutMs?: number;
+  /**
+   * By default, the server has its own session and process group, so that Ctrl-C in a terminal only reaches this process, which then stops
+   * its servers. Benchmarks turn that off, because Linux can divide CPU time by session.
+   */
+  readonly isDetached?: boolean;
   /** Further options of `tidemark server`. `settings` override them. */
   readonly args?: readonly string[];
   /**
@@ -37,7 +47,7 @@ export interface ServerOptions {
   readonly onListening?: (listeners: Listeners) => void;
 }
 
-type ServerSettings = Readonly<Record<string, string>>;
+export type ServerSettings = Readonly<Record<string, string>>;
 
 /** A line of the server's log. */
 export interface LogLine {
@@ -48,6 +58,13 @@ export interface LogLine {
 }
 
 const MAX_STDERR_CHARACTERS = 16_384;
+export const MAX_PORT_ATTEMPTS = 4;
+
+/** True if a start failed because another process listens on one of the server's ports. */
+export const isPortInUse = (error: unknown): boolean => String(error).includes('the port is in use');
+
+/** The script of the `tidemark` command in a built checkout of any version. */
+export const cliOf = (checkout: string): string => resolvePath(checkout, 'packages/cli/dist/main.js');
 
 /** Running servers are killed when this process exits, because a frozen one would not notice the exit. */
 const running = new Set<ChildProcess>();
@@ -105,10 +122,11 @@ export class ServerProcess {
     return this.#log;
   }
 
-  /** Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log. */
-  async start(): Promise<void> {
+  /** Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log. `command` selects another build. */
+  async start(command = this.#options.command): Promise<void> {
     const {
-      command,
+      execPath = process.execPath,
+      isDetached = true,
       args = [],
       settings,
       environment = cleanEnvironment(),
@@ -120,10 +138,10 @@ export class ServerProcess {
       ...(typeof settings === 'function' ? settings(this.#listeners) : settings),
     };
     const flags = Object.entries(chosen).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
-    await mkdir(this.directory, { recursive: true });
-    const child = spawn(process.execPath, [...command, 'server', '--end-with-parent', ...args, ...flags], {
-      // The server runs in its own process group, so that Ctrl-C in a terminal only reaches this process, which then stops its servers.
-      detached: true,
+    // Nothing is awaited before the process exists, so that a `kill` right after this call finds it.
+    mkdirSync(this.directory, { recursive: true });
+    const child = spawn(execPath, [...command, 'server', '--end-with-parent', ...args, ...flags], {
+      detached: isDetached,
       stdio: ['ignore', 'pipe', stderr === 'inherit' ? 'inherit' : 'pipe', 'ipc'],
       cwd: this.directory,
       env: environment,
@@ -134,8 +152,21 @@ export class ServerProcess {
     if (child.pid !== undefined) this.#options.onSpawn?.(child.pid);
     if (child.stderr !== null)
       createInterface({ input: child.stderr }).on('line', (line) => this.#hear(line));
-    this.#listeners = await this.#ready(child);
+    this.#listeners = await this.#withTimeout(child, this.#ready(child));
     if (this.#options.isBackground === true) setHeld(child, false);
+  }
+
+  /** Starts the server, after a clean shutdown if it is running. Retries if another process has briefly taken one of its ports. */
+  async restart(command?: readonly string[]): Promise<void> {
+    if (this.isRunning) await this.stop();
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.start(command);
+        return;
+      } catch (error) {
+        if (!isPortInUse(error) || attempt === MAX_PORT_ATTEMPTS) throw error;
+      }
+    }
   }
 
   /** Suspends the process (SIGSTOP) until `resume`, as if its machine had stopped. */
@@ -181,6 +212,17 @@ export class ServerProcess {
     if (/^\{.*\}$/.test(line)) this.#log.push(JSON.parse(line) as LogLine);
   }
 
+  /** `work` must settle when the process exits. */
+  #withTimeout<T>(child: ChildProcess, work: Promise<T>): Promise<T> {
+    const { timeoutMs } = this.#options;
+    if (timeoutMs === undefined) return work;
+    const timer = setTimeout(() => {
+      this.#hear(`the server was killed after ${timeoutMs} ms`);
+      child.kill('SIGKILL');
+    }, timeoutMs);
+    return work.finally(() => clearTimeout(timer));
+  }
+
   #ready(child: ChildProcess): Promise<Listeners> {
     return new Promise((resolve, reject) => {
       child.on('message', (message) => {
@@ -209,7 +251,7 @@ export class ServerProcess {
     child.kill(signal);
     // A frozen process handles no signal except SIGKILL until it continues.
     if (signal !== 'SIGKILL') child.kill('SIGCONT');
-    await ended;
+    await this.#withTimeout(child, ended);
     return child.exitCode;
   }
 }

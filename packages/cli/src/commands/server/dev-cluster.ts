@@ -2,7 +2,15 @@
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { aborted, freePorts, isFreePort, keepRunning, ServerProcess } from '@tidemark/launcher';
+import {
+  aborted,
+  freePorts,
+  isFreePort,
+  keepRunning,
+  LocalCluster,
+  type LocalNode,
+  type NodeSpec,
+} from '@tidemark/launcher';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 
@@ -48,15 +56,11 @@ export interface DevClusterOptions {
   readonly isKept: boolean;
 }
 
-interface DevNode {
-  readonly id: number;
-  readonly server: ServerProcess;
-}
-
 /** Runs until the command is interrupted. */
 export async function runDevCluster(context: CommandContext, options: DevClusterOptions): Promise<undefined> {
   const stopped = aborted(context.interruption.signal);
-  const nodes = await makeNodes(options);
+  const cluster = await createCluster(options);
+  const { nodes } = cluster;
   try {
     const started = Promise.all(nodes.map(startNode)).then(() => 'started' as const);
     const late = setTimeout(START_MS, 'late' as const, { ref: false });
@@ -69,85 +73,71 @@ export async function runDevCluster(context: CommandContext, options: DevCluster
     );
     await Promise.race([stopped, ...nodes.map((node) => keep(context, node, stopped))]);
   } finally {
-    await Promise.all(nodes.map(({ server }) => server.stop()));
+    await cluster.stop();
   }
   return undefined;
 }
 
-async function startNode({ id, server }: DevNode): Promise<void> {
+async function startNode(node: LocalNode): Promise<void> {
   try {
-    await server.start();
+    await node.start();
   } catch (cause) {
-    throw new CommandFailure(`node ${id}: ${(cause as Error).message}`, { cause });
+    throw new CommandFailure(`node ${node.id}: ${(cause as Error).message}`, { cause });
   }
 }
 
 /** Restarts the node whenever it exits, until `stopped` resolves. Rejects if a restart fails. */
-function keep({ io }: CommandContext, node: DevNode, stopped: Promise<'aborted'>): Promise<void> {
-  const { id, server } = node;
-  return keepRunning(server, stopped, {
+function keep({ io }: CommandContext, node: LocalNode, stopped: Promise<'aborted'>): Promise<void> {
+  return keepRunning(node, stopped, {
     onExit: (how) => {
-      io.stderr.write(`node ${id} (pid ${server.pid}) exited with ${how}, restarting it\n`);
+      io.stderr.write(`node ${node.id} (pid ${node.pid}) exited with ${how}, restarting it\n`);
       return RESTART_MS;
     },
     restart: async () => {
       await startNode(node);
-      io.stderr.write(`node ${id} is running again (pid ${server.pid})\n`);
+      io.stderr.write(`node ${node.id} is running again (pid ${node.pid})\n`);
     },
   });
 }
 
-async function makeNodes({
-  brokers,
-  port,
-  kafkaPorts,
-  data,
-}: DevClusterOptions): Promise<readonly DevNode[]> {
-  const ids = Array.from({ length: brokers }, (_, at) => at + 1);
-  const free = port === 0 ? await freePorts(3 * brokers) : undefined;
-  const portOf = (id: number, above: number): number =>
-    free?.[3 * (id - 1) + above] ?? port + PORTS_APART * (id - 1) + above;
+function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOptions): Promise<LocalCluster> {
   // Uses up to three voters, and always an odd number. More voters would only slow down commits.
   const voterCount = Math.min(3, brokers % 2 === 0 ? brokers - 1 : brokers);
-  const voters = ids.slice(0, voterCount).map((id) => `${id}@127.0.0.1:${portOf(id, 1)}`);
-  return ids.map((id) => {
-    const listeners = [
-      ...['CLIENT', 'PEER', 'HTTP'].map((name, at) => `${name}://127.0.0.1:${portOf(id, at)}`),
-      `KAFKA://127.0.0.1:${kafkaPorts[id - 1]}`,
-    ];
-    const server = new ServerProcess(data, {
-      command: [...process.execArgv, process.argv[1]!],
-      settings: {
-        'node.id': `${id}`,
-        'cluster.id': 'dev',
-        'process.roles': id <= voterCount ? 'broker,controller' : 'broker',
-        'controller.quorum.voters': voters.join(','),
-        listeners: listeners.join(','),
-        'log.dirs': join(data, `n${id}`),
-        'logging.level': 'error',
-        ...DEV_SETTINGS,
-      },
-      environment: process.env,
-      stderr: 'inherit',
-    });
-    return { id, server };
+  const nodes = kafkaPorts.map((KAFKA, at): NodeSpec => {
+    const first = port + PORTS_APART * at;
+    return {
+      id: at + 1,
+      roles: at < voterCount ? 'broker,controller' : 'broker',
+      ports: port === 0 ? { KAFKA } : { CLIENT: first, PEER: first + 1, HTTP: first + 2, KAFKA },
+      directory: '.',
+      settings: { 'log.dirs': join(data, `n${at + 1}`) },
+    };
+  });
+  return LocalCluster.create({
+    command: [...process.execArgv, process.argv[1]!],
+    nodes,
+    directory: data,
+    listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA'],
+    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...DEV_SETTINGS },
+    environment: process.env,
+    stderr: 'inherit',
   });
 }
 
-function toJson(nodes: readonly DevNode[], { data }: DevClusterOptions): object {
+function toJson(nodes: readonly LocalNode[], { data }: DevClusterOptions): object {
   return {
     ready: true,
-    nodes: nodes.map(({ id, server }) => ({ id, pid: server.pid, addresses: server.listeners })),
+    nodes: nodes.map(({ id, pid, listeners }) => ({ id, pid, addresses: listeners })),
     data,
   };
 }
 
-function greeting(nodes: readonly DevNode[], { data, isKept }: DevClusterOptions): string {
-  const rows = nodes.map(({ id, server: { pid, listeners } }) => {
+function greeting(nodes: readonly LocalNode[], { data, isKept }: DevClusterOptions): string {
+  const rows = nodes.map(({ id, pid, listeners }) => {
     const { CLIENT, KAFKA = '-', HTTP = '-' } = listeners;
     return `  ${String(id).padStart(4)}  ${CLIENT.padEnd(16)}  ${KAFKA.padEnd(16)}  http://${`${HTTP}/metrics`.padEnd(24)}  ${pid}`;
   });
-  const brokers = nodes.map(({ server }) => server.address).join(',');
+  const brokers = nodes.map(({ address }) => address).join(',');
   return `Tidemark runs with ${nodes.length} nodes.
 
   NODE  CLIENTS           KAFKA             METRICS                          PID
@@ -160,7 +150,7 @@ Try, in another terminal:
   export TIDEMARK_BROKERS=${brokers}
   tidemark topic create orders -p 6 -r ${Math.min(3, nodes.length)}
   tidemark cluster health -w
-  kill -9 ${nodes.at(-1)!.server.pid}        # a node that ends is started again after ${RESTART_MS / 1_000} s
+  kill -9 ${nodes.at(-1)!.pid}        # a node that ends is started again after ${RESTART_MS / 1_000} s
 
 Ctrl-C ends it.
 `;
