@@ -135,7 +135,7 @@ async function main(): Promise<void> {
   }
   const ended = endless === 0 ? '' : `, ${endless} caused runs that do not finish`;
   process.stdout.write(`${count} of ${chosen.length} caught${ended}\n`);
-  process.exitCode = count + endless === chosen.length ? 0 : 1;
+  process.exitCode = count === chosen.length ? 0 : 1;
 }
 
 await main();

@@ -108,11 +108,9 @@ export const recordMutants: readonly Mutant[] = [
   },
   {
     name: 'a failed sync is retried',
-    file: 'log/dist/append/sync-loop.js',
-    find: `this.#context.goOffline(error);
-                break;`,
-    replace: `this.#isRequested = true;
-                continue;`,
+    file: 'log/dist/disk/cached-file.js',
+    find: 'await file.sync();',
+    replace: 'await file.sync().catch(() => file.sync());',
     expected: [
       ...LOSS,
       'sync-after-failure',
