@@ -53,7 +53,7 @@ VOLUME /var/lib/tidemark
 # hides one that a variable or log.dirs in a mounted file names.
 ENV NODE_ENV=production \
     KAFKA_LOG_DIR=/var/lib/tidemark
-# Large buffers go back to the system when they are freed. See docs/operations/operations.md, "Memory".
+# Large buffers go back to the system when they are freed. See docs/operations/memory.md.
 ENV MALLOC_MMAP_THRESHOLD_=2097152 \
     MALLOC_TRIM_THRESHOLD_=33554432
 # 9290: clients, 9291: other nodes, 9292: metrics and health, 9092: Kafka clients, if `listeners` has KAFKA

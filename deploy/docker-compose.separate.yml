@@ -34,7 +34,7 @@ x-broker: &broker
 x-settings: &settings
   TIDEMARK_CLUSTER_ID: ${TIDEMARK_CLUSTER:-tidemark-separate}
   TIDEMARK_CONTROLLER_QUORUM_VOTERS: 1@controller1:9291,2@controller2:9291,3@controller3:9291
-  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/operations.md, "Memory". A node logs a warning if its
+  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/memory.md. A node logs a warning if its
   # limits are too high.
   NODE_OPTIONS: --max-old-space-size=${TIDEMARK_HEAP_MB:-320}
   TIDEMARK_SOCKET_REQUEST_MAX_BYTES: 16777216

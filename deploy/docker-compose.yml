@@ -34,7 +34,7 @@ x-node: &node
 x-settings: &settings
   TIDEMARK_CLUSTER_ID: ${TIDEMARK_CLUSTER:-tidemark-compose}
   TIDEMARK_CONTROLLER_QUORUM_VOTERS: 1@node1:9291,2@node2:9291,3@node3:9291
-  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/operations.md, "Memory". A node logs a warning if its
+  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/memory.md. A node logs a warning if its
   # limits are too high.
   NODE_OPTIONS: --max-old-space-size=${TIDEMARK_HEAP_MB:-320}
   TIDEMARK_SOCKET_REQUEST_MAX_BYTES: 16777216

@@ -57,7 +57,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $value }} brokers are fenced'
-          description: 'They are registered but not heard: start them, or drain and remove them for good (docs/operations/operations.md).'
+          description: 'They are registered but not heard: start them, or drain and remove them for good (docs/operations/maintenance.md).'
   - name: tidemark-replication
     rules:
       - alert: TidemarkIsrFlaps
@@ -175,21 +175,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'the disk of {{ $labels.instance }} does not respond'
-          description: 'Check its storage. Other nodes take over if they can, and the node returns when its disk works again (docs/operations/operations.md).'
+          description: 'Check its storage. Other nodes take over if they can, and the node returns when its disk works again (docs/operations/disk-failures.md).'
       - alert: TidemarkDiskLow
         expr: tidemark_disk_free_bytes / tidemark_disk_size_bytes < 0.1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left'
-          description: 'A full disk refuses appends and serves reads. Lower retention, or move partitions away (docs/operations/operations.md).'
+          description: 'A full disk refuses appends and serves reads. Lower retention, or move partitions away (docs/operations/disk-failures.md).'
       - alert: TidemarkDiskFills
         expr: predict_linear(tidemark_disk_free_bytes[6h], 86400) < 0
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: 'the disk of {{ $labels.instance }} is full within a day'
-          description: 'Lower retention, or move partitions away (docs/operations/operations.md).'
+          description: 'Lower retention, or move partitions away (docs/operations/disk-failures.md).'
       - alert: TidemarkFilesLow
         expr: process_open_fds / process_max_fds > 0.8
         for: 5m

@@ -82,7 +82,7 @@ to the path of a file that contains the value. A node does not start if a settin
 another one. It reports all such problems at once, with the place where each value was set.
 
 A \`server.properties\` of Kafka and the \`KAFKA_\` variables of its image work, too. Settings that only tune Kafka are ignored, each with
-a line in the log. See [migrating-from-kafka.md](../guides/migrating-from-kafka.md#reuse-the-configuration).
+a line in the log. See [Migrating from Kafka](../guides/migrating-from-kafka.md#reuse-the-configuration).
 
 ${section('Node', 'Settings of `tidemark server`.', brokerConfigs, true)}
 ${section('Topic', 'Set them when you create a topic, or later with `tidemark topic alter`. A topic without its own value uses the setting of the node.', topicConfigs)}

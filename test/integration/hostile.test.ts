@@ -6,7 +6,7 @@ import { HEADER, HostileRun, line } from '../../tools/chaos/hostile/run-hostile.
 
 const ATTACK_MS = 400;
 const MAX_P99_MS = 8_000;
-/** As in the compose files: docs/operations/operations.md, "Memory". */
+/** As in the compose files: docs/operations/memory.md. */
 const SMALL = {
   'socket.request.max.bytes': '16777216',
   'queued.max.request.bytes': '33554432',
@@ -15,14 +15,14 @@ const SMALL = {
   'max.inflated.batch.bytes': '33554432',
   'log.tail.bytes': '33554432',
 };
-/** As in the image: docs/operations/operations.md, "Memory". */
+/** As in the image: docs/operations/memory.md. */
 const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** Old objects. Small enough that objects created by attackers would fill it. */
 const HEAP_MB = 96;
 /** Three semi-spaces of 16 MiB, which `--max-old-space-size` does not include. */
 const YOUNG_HEAP_MB = 48;
 /**
- * The heap, the process, and the buffers that clients can fill (docs/operations/operations.md, "Memory"): the log tail, three times the requests,
+ * The heap, the process, and the buffers that clients can fill (docs/operations/memory.md): the log tail, three times the requests,
  * twice the responses, twice an uncompressed batch, and pages of metrics.
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;

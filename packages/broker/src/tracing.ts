@@ -1,4 +1,4 @@
-// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer (docs/operations/operations.md, Traces).
+// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer (docs/operations/monitoring.md, Traces).
 // Without one, the cost is tens of nanoseconds per request. There is no cost per record.
 //
 // Tracing never reads records. The parent span comes from the `traceparent` gRPC metadata, or from the message on long-lived streams.

@@ -74,7 +74,7 @@ function checkHostDirectories(config: BrokerConfig, directory: string, names: re
   if (orphan === undefined) return;
   throw new StartupError(
     `${directory}/${hostDirectoryName(orphan)} has the data of node ${orphan}, which does not run with host.brokers=${count} and host.node.id.step=${config.get('host.node.id.step')}`,
-    'restore these settings; to remove the broker, move its replicas away first and then delete its directory (docs/operations/operations.md)',
+    'restore these settings; to remove the broker, move its replicas away first and then delete its directory (docs/operations/maintenance.md)',
   );
 }
 

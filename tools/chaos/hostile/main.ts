@@ -7,7 +7,7 @@ const seconds = Number(process.argv[2] ?? 20);
 const names = process.argv.length > 3 ? process.argv.slice(3) : Object.keys(attacks);
 const MAX_P99_MS = 2_000;
 /**
- * The limit with default settings: the buffers that clients can fill (docs/operations/operations.md, "Memory"), the process, and a heap that no attack
+ * The limit with default settings: the buffers that clients can fill (docs/operations/memory.md), the process, and a heap that no attack
  * may fill.
  */
 const MAX_RSS_MB = 944 + 256;

@@ -21,7 +21,7 @@ const METRICS_PAGE_BYTES = 2 * MIB;
 const OTHER_BROKERS = 2;
 
 /**
- * The maximum size of each part, in bytes, as explained in docs/operations/operations.md, "Memory". Every new buffer with a limit must be added here.
+ * The maximum size of each part, in bytes, as explained in docs/operations/memory.md. Every new buffer with a limit must be added here.
  */
 export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const requests = config.get('queued.max.request.bytes');
@@ -74,6 +74,6 @@ export function warnOfMemory(
   log.warn(
     { mib: inMib },
     `the memory limits of this node add up to ${Math.round(needBytes / MIB)} MiB, but only ${Math.round(haveBytes / MIB)} MiB are available: ` +
-      'it may run out of memory under load; lower the limits or add memory (docs/operations/operations.md, "Memory")',
+      'it may run out of memory under load; lower the limits or add memory (docs/operations/memory.md)',
   );
 }

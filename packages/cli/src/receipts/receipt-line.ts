@@ -1,4 +1,4 @@
-// A line of a receipt file: the leader's acknowledgement of up to 1,000 consecutive records, as compact JSON. docs/guides/receipts.md describes
+// A line of a receipt file: the leader's acknowledgement of up to 1,000 consecutive records, as compact JSON. docs/operations/receipts.md describes
 // the format. Fields may be added, but existing ones must not change.
 
 export interface ReceiptLine {

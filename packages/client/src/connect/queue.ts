@@ -209,7 +209,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the next
-   * time. See docs/guides/schedules.md for the expressions.
+   * time. See docs/guides/scheduled-records.md for the expressions.
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {

@@ -19,7 +19,7 @@ const records: readonly IntendedDifference[] = [
     matches: [match('Metadata.topics.errorCode', UNKNOWN, 'NONE', /^Metadata\/first use/)],
   },
   {
-    text: '**Scheduled records**: set a header such as `tidemark.delay.ms` ([schedules.md](../guides/schedules.md)).',
+    text: '**Scheduled records**: set a header such as `tidemark.delay.ms` ([Scheduled records](../guides/scheduled-records.md)).',
   },
   { text: 'Retention does not delete records of open transactions, nor later ones.' },
   {
@@ -205,7 +205,7 @@ const groups: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Consumer groups read a [recreated topic](../operations/groups.md#recreated-topics) from its start, whatever `auto.offset.reset` says: OffsetFetch returns 0 for it instead of -1. The same holds for a topic that is created after the group has subscribed to it by name. Partitions that are added to other topics are read as in Kafka: with `latest`, consumers skip the records written before they discover the partition.',
+    text: 'Consumer groups read a [recreated topic](groups.md#recreated-topics) from its start, whatever `auto.offset.reset` says: OffsetFetch returns 0 for it instead of -1. The same holds for a topic that is created after the group has subscribed to it by name. Partitions that are added to other topics are read as in Kafka: with `latest`, consumers skip the records written before they discover the partition.',
   },
   {
     text: "If the leader of a classic group assigns no partition of a subscribed topic, e.g. because it may not describe the topic, the coordinator cannot tell that topic from a missing one. After a change of the coordinator or of the topic's partition count, a group without offsets for the topic reads it from its start.",
@@ -214,7 +214,7 @@ const groups: readonly IntendedDifference[] = [
     text: 'Streams groups (KIP-1071) are not supported. Kafka Streams works with its default, `group.protocol=classic`.',
   },
   {
-    text: 'Share groups (KIP-932) differ in a few points. If a lock expires or a connection fails, the delivery counts only if the record was alone in its response. The records are then delivered one per response, so that one that crashes its consumer does not use up the attempts of the others. A late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). A group can have `share.delivery.count.limit=1`. Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [queues.md](../guides/queues.md).',
+    text: 'Share groups (KIP-932) differ in a few points. If a lock expires or a connection fails, the delivery counts only if the record was alone in its response. The records are then delivered one per response, so that one that crashes its consumer does not use up the attempts of the others. A late acknowledgement always fails with INVALID_RECORD_STATE. A failed record can be delivered again after a delay (`share.retry.delays`). A group can have `share.delivery.count.limit=1`. Only members of the group can get its records. An acknowledgement of a record that was never delivered fails with INVALID_REQUEST; Kafka returns UNKNOWN_TOPIC_OR_PARTITION instead if no member has fetched the partition from that broker. See [Share groups](../guides/share-groups.md).',
     matches: [
       match('ShareFetch.errorCode', 'NONE', 'UNKNOWN_MEMBER_ID', /^ShareFetch\/new session memberId="~/),
     ],
@@ -363,7 +363,7 @@ const administration: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: '`*`, prefixed ACLs and `allow.everyone.if.no.acl.found` do not allow reading internal topics. Tools that read `__consumer_offsets`, and `kafka-transactions.sh find-hanging`, need ACLs with the exact names ([security.md](../operations/security.md#authorization)).',
+    text: '`*`, prefixed ACLs and `allow.everyone.if.no.acl.found` do not allow reading internal topics. Tools that read `__consumer_offsets`, and `kafka-transactions.sh find-hanging`, need ACLs with the exact names ([Security](../operations/security.md#authorization)).',
   },
   {
     text: 'CreateAcls rejects ACLs that could never apply: other principals than `User:`, hosts that are not IP addresses, and resources and operations for delegation tokens or two-phase commit. Kafka stores them.',
