@@ -13,13 +13,16 @@ export type Bytes = Uint8Array | string;
 export const bytesSerializer: Serializer<Bytes> = (value) =>
   typeof value === 'string' ? Buffer.from(value, 'utf8') : value;
 
+/** Encodes a string as UTF-8. */
 export const stringSerializer: Serializer<string> = (value) => Buffer.from(value, 'utf8');
 
+/** Encodes a value as JSON in UTF-8. Throws TypeError for a BigInt or a circular structure, like JSON.stringify. */
 export const jsonSerializer: Serializer<unknown> = (value) => Buffer.from(JSON.stringify(value), 'utf8');
 
-/** Default of consumers. */
+/** Default of consumers: returns the bytes without copying them. */
 export const bytesDeserializer: Deserializer<Uint8Array> = (bytes) => bytes;
 
+/** Decodes UTF-8. Invalid bytes become U+FFFD. */
 export const stringDeserializer: Deserializer<string> = (bytes) =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 

@@ -19,6 +19,7 @@ export interface DeadLetterHeaders {
   readonly isMissing: boolean;
 }
 
+/** Reads the origin of a dead letter and the reason for it from its headers. */
 export function readDeadLetterHeaders(headers: readonly RecordHeader[]): DeadLetterHeaders {
   const text = (name: string): string => {
     const wanted = DEAD_LETTER_HEADER_PREFIX + name;

@@ -13,6 +13,13 @@ export interface ClusterOptions {
 
 const MAX_BROKERS = 9;
 
+/**
+ * The brokers that `startCluster` has started, each in its own process.
+ *
+ * @example
+ * await using cluster = await startCluster({ brokers: 3 });
+ * await using tidemark = connect(cluster.brokers);
+ */
 export class TestCluster {
   readonly #guard: Guard;
   readonly #brokers: readonly TestBroker[];
@@ -48,6 +55,7 @@ export class TestCluster {
     return (this.#stopped ??= this.#stop());
   }
 
+  /** Calls `stop` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
@@ -60,7 +68,8 @@ export class TestCluster {
 
 /**
  * Starts a cluster and resolves when all brokers serve clients. Call `stop` at the end. If the test process exits without calling it, the
- * brokers and their data are removed as well.
+ * brokers and their data are removed as well. Rejects with a RangeError unless `brokers` is from 1 to 9, and with an Error if a broker fails to
+ * start.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { brokers: count = 1, settings = {} } = options;

@@ -13,6 +13,14 @@ export interface BrokerOptions {
   readonly voters: string | undefined;
 }
 
+/**
+ * One broker of a test cluster, with methods that inject faults.
+ *
+ * @example
+ * const broker = cluster.broker(2);
+ * await broker.kill();
+ * await broker.restart();
+ */
 export class TestBroker {
   readonly id: number;
   readonly #server: ServerProcess;
@@ -57,6 +65,7 @@ export class TestBroker {
     return this.#server.address;
   }
 
+  /** The ID of the broker's process. Changes with each start. */
   get pid(): number {
     return this.#server.pid;
   }
@@ -71,7 +80,7 @@ export class TestBroker {
     return this.#server.stderr;
   }
 
-  /** Resolves when the broker serves clients. */
+  /** Starts a stopped broker with its data, and resolves when it serves clients. Rejects if it is already running or fails to start. */
   async start(): Promise<void> {
     if (this.#server.isRunning) throw new Error(`broker ${this.id} is running`);
     const failed = new Promise<never>((_resolve, reject) => {
@@ -80,7 +89,7 @@ export class TestBroker {
     await Promise.race([this.#server.start(), failed]);
   }
 
-  /** Restarts the broker, with a clean shutdown if it is running. Resolves when it serves clients. */
+  /** Restarts the broker, with a clean shutdown if it is running. Resolves when it serves clients. Rejects if it fails to start. */
   async restart(): Promise<void> {
     if (this.#server.isRunning) await this.stop();
     await this.start();
@@ -98,18 +107,19 @@ export class TestBroker {
     await this.#refuse();
   }
 
-  /** Suspends the process (SIGSTOP) until `resume`. Connections stay open, but the broker does not respond. */
+  /** Suspends the process (SIGSTOP) until `resume`. Connections stay open, but the broker does not respond. Throws if it is not running. */
   freeze(): Promise<void> {
     this.#server.freeze();
     return Promise.resolve();
   }
 
+  /** Continues the process (SIGCONT) after `freeze`. Throws if the broker is not running. */
   resume(): Promise<void> {
     this.#server.resume();
     return Promise.resolve();
   }
 
-  /** Drops all traffic between this broker and the others until `heal`. Clients can still reach it. */
+  /** Drops all traffic between this broker and the others until `heal`. Clients can still reach it. Rejects in a cluster with one broker. */
   async isolate(): Promise<void> {
     if (!this.#hasPeers)
       throw new Error(
@@ -118,6 +128,7 @@ export class TestBroker {
     await this.#guard.call('set', this.id, 'stalled');
   }
 
+  /** Restores the traffic between this broker and the others after `isolate`. */
   async heal(): Promise<void> {
     if (this.#hasPeers) await this.#guard.call('set', this.id, 'open');
   }

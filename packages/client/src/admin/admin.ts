@@ -117,6 +117,16 @@ const ORIGINS: Readonly<Record<string, ConfigOrigin>> = {
   CONFIG_SOURCE_DYNAMIC_GROUP: 'dynamic-group',
 };
 
+/**
+ * Inspects and changes a cluster. Methods for one item reject with its error. Most methods for many items return an `error` for each.
+ *
+ * Every call can reject with `BrokersUnreachable`, with an `*_AUTHORIZATION_FAILED` error, or with the last retriable error after
+ * `default.api.timeout.ms`. After REQUEST_TIMED_OUT or NETWORK_EXCEPTION, a change may still have taken effect.
+ *
+ * @example
+ * await using admin = new Admin({ brokers: ['localhost:9290'] });
+ * await admin.createTopic({ name: 'orders', partitions: 6 });
+ */
 export class Admin {
   readonly #wiring: Wiring;
   readonly #settings: AdminSettings;
@@ -136,6 +146,7 @@ export class Admin {
   /** The jobs of queues, by their IDs. */
   readonly jobIds: JobIdCalls;
 
+  /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: AdminOptions) {
     this.#settings = adminSettings(options.config);
     this.#wiring = wire(options);
@@ -173,25 +184,35 @@ export class Admin {
     return this.#quorum.describeQuorum(options);
   }
 
-  /** Makes an observer a voter. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. */
+  /**
+   * Makes an observer a voter. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. Rejects with
+   * REPLICA_NOT_AVAILABLE if the observer has not caught up, and with INVALID_REQUEST if it is already a voter, its host has one, or another
+   * change is in progress.
+   */
   addVoter(voter: NewVoter): Promise<void> {
     return this.#quorum.addVoter(voter);
   }
 
-  /** Removes a voter from the quorum. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. */
+  /**
+   * Removes a voter from the quorum. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. Rejects with
+   * INVALID_REQUEST if the node is not a voter or is the last one, or if another change is in progress.
+   */
   removeVoter(voter: VoterReference): Promise<void> {
     return this.#quorum.removeVoter(voter);
   }
 
   /**
-   * Transfers the quorum's leadership to voter `to`, or to any other voter. Returns the new leader's node id, or -1 if it is not known
-   * yet.
+   * Transfers the quorum's leadership to voter `to`, or to any other voter. Returns the new leader's node id, or -1 if it is not known yet.
+   * Rejects with INVALID_REQUEST if `to` is not a voter or does not respond, and with REQUEST_TIMED_OUT if it does not catch up in time.
    */
   transferLeadership(to?: number): Promise<number> {
     return this.#quorum.transferLeadership(to);
   }
 
-  /** Removes a decommissioned broker from the metadata. Throws INVALID_REQUEST if it is alive or has replicas. */
+  /**
+   * Removes a decommissioned broker from the metadata. Rejects with INVALID_REQUEST if it is alive or has replicas, and with
+   * BROKER_ID_NOT_REGISTERED if it is unknown.
+   */
   unregisterBroker(brokerId: number): Promise<void> {
     return this.#quorum.unregisterBroker(brokerId);
   }
@@ -205,8 +226,9 @@ export class Admin {
   }
 
   /**
-   * Elects partition leaders. `preferred` elects the first replica if it is in sync. `unclean` elects an out-of-sync replica for
-   * partitions without a leader, which may lose acknowledged records. Without `partitions`, covers all partitions that need an election.
+   * Elects partition leaders. `preferred` elects the first replica if it is in sync. `unclean` elects an out-of-sync replica for partitions
+   * without a leader, which may lose acknowledged records. Without `partitions`, covers all partitions that need an election. The `error` of a
+   * partition can be ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
    */
   electLeaders(
     type: 'preferred' | 'unclean',
@@ -215,7 +237,10 @@ export class Admin {
     return this.#quorum.electLeaders(type, partitions);
   }
 
-  /** Starts or cancels partition reassignments. Use `listPartitionReassignments` to follow their progress. */
+  /**
+   * Starts or cancels partition reassignments. Use `listPartitionReassignments` to follow their progress. The `error` of a partition can be
+   * INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, NO_REASSIGNMENT_IN_PROGRESS or UNKNOWN_TOPIC_OR_PARTITION.
+   */
   reassignPartitions(
     moves: readonly PartitionMove[],
     options: MoveOptions = {},
@@ -231,7 +256,7 @@ export class Admin {
     return this.#quorum.listPartitionReassignments(partitions, options);
   }
 
-  /** Lists all topics, including internal topics. */
+  /** Lists all topics, including internal topics. Rejects with REQUEST_TIMED_OUT if no broker reaches `minMetadataOffset` in time. */
   listTopics(options: TopicReadOptions = {}): Promise<readonly TopicDescription[]> {
     return this.#topics({ allTopics: true }, options);
   }
@@ -265,11 +290,12 @@ export class Admin {
     }
   }
 
+  /** Describes the partitions of a topic, with their leaders and replicas. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
   async describeTopic(name: string, options: TopicReadOptions = {}): Promise<TopicDescription> {
     return only(await this.describeTopics([name], options));
   }
 
-  /** Creates topics. Resolves once the metadata is committed, with a separate result for each topic. */
+  /** Creates topics. Resolves once the metadata is committed, with a separate result for each topic. See `createTopic` for the errors. */
   async createTopics(
     topics: readonly NewTopicSpec[],
     options: ChangeOptions = {},
@@ -288,10 +314,15 @@ export class Admin {
     return answer.results.map(withError);
   }
 
+  /**
+   * Creates a topic. Resolves once the metadata is committed. Rejects with TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION for an invalid name,
+   * INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT or INVALID_CONFIG.
+   */
   async createTopic(topic: NewTopicSpec, options: ChangeOptions = {}): Promise<CreatedTopic> {
     return only(await this.createTopics([topic], options));
   }
 
+  /** Deletes topics and their records, with a separate result for each topic. See `deleteTopic` for the errors. */
   async deleteTopics(topics: readonly TopicReference[]): Promise<readonly DeletedTopic[]> {
     const answer = await this.#any.change(adminService.DeleteTopics, {
       topics: topics.map((topic) =>
@@ -302,11 +333,18 @@ export class Admin {
     return answer.results.map(withError);
   }
 
+  /**
+   * Deletes a topic and its records. Rejects with UNKNOWN_TOPIC_OR_PARTITION for an unknown name, UNKNOWN_TOPIC_ID for an unknown ID, and
+   * TOPIC_DELETION_DISABLED if `delete.topic.enable` is false.
+   */
   async deleteTopic(topic: TopicReference): Promise<DeletedTopic> {
     return only(await this.deleteTopics([topic]));
   }
 
-  /** Adds partitions. Existing records do not move, but new records with the same key may go to another partition. */
+  /**
+   * Adds partitions. Existing records do not move, but new records with the same key may go to another partition. The `error` of a topic can be
+   * UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT, or INVALID_PARTITIONS if `totalCount` is not above the current count.
+   */
   async createPartitions(
     topics: readonly NewPartitionsSpec[],
     options: ChangeOptions = {},
@@ -323,7 +361,7 @@ export class Admin {
     return answer.results.map(withError);
   }
 
-  /** Returns the effective configs. `keys` limits the result to these names. */
+  /** Returns the effective configs. `keys` limits the result to these names. The `error` of an unknown topic is UNKNOWN_TOPIC_OR_PARTITION. */
   async describeConfigs(
     resources: readonly ConfigResourceRef[],
     keys: readonly string[] = [],
@@ -339,6 +377,10 @@ export class Admin {
     }));
   }
 
+  /**
+   * Changes the given settings of topics, brokers or groups, and keeps the others. `null` removes an override. The `error` of a resource can be
+   * INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION, BROKER_ID_NOT_REGISTERED, or INVALID_UPDATE_VERSION if a setting in `expectedAbsent` is set.
+   */
   async alterConfigs(
     alterations: readonly ConfigAlteration[],
     options: ChangeOptions = {},
@@ -359,7 +401,10 @@ export class Admin {
     }));
   }
 
-  /** Describes each replica as its broker sees it, of these topics or of all topics. `timeoutMs` applies to each broker. */
+  /**
+   * Describes each replica as its broker sees it, of these topics or of all topics. `timeoutMs` applies to each broker. Brokers that fail are
+   * listed in `unreachable`.
+   */
   async describeReplicas(
     topics: readonly string[] = [],
     { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -368,7 +413,10 @@ export class Admin {
     return describeReplicasOf(this.#wiring.connections, brokers, topics, timeoutMs);
   }
 
-  /** Lists the topics, partitions or clients with the most traffic, summed over all brokers. Requires DESCRIBE on the cluster. */
+  /**
+   * Lists the topics, partitions or clients with the most traffic, summed over all brokers. Requires DESCRIBE on the cluster. Rates are in bytes
+   * or records per second. Brokers that fail or deny the request are listed in `unreachable`.
+   */
   async describeTraffic<Grouping extends keyof TrafficByGrouping>(
     grouping: Grouping,
     options: TrafficOptions = {},
@@ -378,7 +426,10 @@ export class Admin {
     return describeTrafficOf(this.#wiring.connections, brokers, grouping, { ...options, timeoutMs });
   }
 
-  /** Returns size and free space of the brokers' log directories. Requires DESCRIBE on the cluster. */
+  /**
+   * Returns the size and free space of the brokers' log directories, in bytes. Requires DESCRIBE on the cluster. Brokers that fail or deny the
+   * request are listed in `unreachable`.
+   */
   async describeLogDirs({
     timeoutMs = this.#settings.requestTimeoutMs,
   }: { readonly timeoutMs?: number } = {}): Promise<LogDirsDescription> {
@@ -386,7 +437,10 @@ export class Admin {
     return describeLogDirsOf(this.#wiring.connections, brokers, timeoutMs);
   }
 
-  /** Collects the metadata and replica states of partitions, of these topics or of all topics. Input for `explainPartition`. */
+  /**
+   * Collects the metadata and replica states of partitions, of these topics or of all topics. Input for `explainPartition`. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist.
+   */
   async describePartitions(
     topics: readonly string[] = [],
     { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -412,6 +466,7 @@ export class Admin {
   /**
    * Looks up offsets. Results are in the order of the targets. Offset -1 means that there is no record at or after the timestamp. With
    * `read_committed`, 'end' is the last stable offset: the first offset of the oldest open transaction, or the high watermark without one.
+   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if a partition does not exist.
    */
   listOffsets(
     targets: readonly (TopicPartition & { readonly spec: LookupSpec })[],
@@ -470,7 +525,10 @@ export class Admin {
     return answers.map(({ topic, partition, producers }) => ({ topic, partition, producers }));
   }
 
-  /** Lists the groups of all brokers, optionally only those in the given states. `timeoutMs` applies to each broker. */
+  /**
+   * Lists the groups of all brokers, optionally only those in the given states. `timeoutMs` applies to each broker. Brokers that fail are listed
+   * in `incomplete`.
+   */
   async listGroups(
     states: readonly GroupStateName[] = [],
     { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -484,7 +542,7 @@ export class Admin {
     return this.#groups.describe(groupId);
   }
 
-  /** Lists the transactional IDs of all brokers. `timeoutMs` applies to each broker. */
+  /** Lists the transactional IDs of all brokers. `timeoutMs` applies to each broker. Brokers that fail are listed in `incomplete`. */
   async listTransactions(
     filter: TransactionFilter = {},
     { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -514,17 +572,17 @@ export class Admin {
     return this.#transactions.commit(transactionalId);
   }
 
-  /** Deletes groups without members, including their offsets. Returns a result for each group. */
+  /** Deletes groups without members, including their offsets. The `error` of a group can be NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND. */
   deleteGroups(groupIds: readonly string[]): Promise<readonly GroupOutcome[]> {
     return this.#groups.delete(groupIds);
   }
 
-  /** Returns the group's committed offsets, of these partitions or of all partitions. */
+  /** Returns the group's committed offsets, of these partitions or of all partitions. Partitions without a committed offset are left out. */
   groupOffsets(groupId: string, partitions?: readonly TopicPartition[]): Promise<readonly CommittedOffset[]> {
     return this.#groups.offsets(groupId, partitions);
   }
 
-  /** Returns how far a share group is in each partition. */
+  /** Returns the start offset and the lag, in records, of a share group in each partition. A partition that cannot be described has `error` set. */
   shareGroupOffsets(groupId: string): Promise<readonly ShareGroupOffset[]> {
     return this.#groups.shareOffsets(groupId);
   }
@@ -580,13 +638,14 @@ export class Admin {
     return this.#groups.deleteOffsets(groupId, partitions);
   }
 
-  /** Idempotent. */
+  /** Closes the connections. Calls in progress fail. Idempotent. */
   close(): Promise<void> {
     this.#wiring.metadata.close();
     this.#wiring.connections.close();
     return Promise.resolve();
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

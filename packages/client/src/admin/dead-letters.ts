@@ -35,6 +35,14 @@ export interface ClosedDeadLetters {
 
 export const MAX_LISTED = 1_000;
 
+/**
+ * Lists, resends and discards the dead letters of share groups. See `Admin` for the errors of every call.
+ *
+ * @example
+ * const letters = { groupId: 'mailers', sourceTopic: 'emails', topic: 'emails-dead', partition: 0 };
+ * const { offsets } = await admin.deadLetters.listOpen(letters);
+ * await admin.deadLetters.close(letters, 'resend', offsets);
+ */
 export class DeadLetterCalls {
   readonly #admin: Pick<Admin, 'describeConfigs'>;
   readonly #calls: LeaderCalls;
@@ -65,7 +73,10 @@ export class DeadLetterCalls {
     );
   }
 
-  /** Counts the dead letters that were neither resent nor discarded, and lists them in the order of their offsets. */
+  /**
+   * Counts the dead letters that were neither resent nor discarded, and lists them in the order of their offsets. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
+   */
   listOpen(
     { groupId, topic, topicId = '', partition, sourceTopic }: DeadLetterPartition,
     { fromOffset = 0, maxCount = MAX_LISTED, includeContent = false }: ListDeadLettersOptions = {},

@@ -36,6 +36,14 @@ export function requireJobId(id: unknown): void {
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
 }
 
+/**
+ * Finds and cancels jobs by their IDs. Calls reject with INVALID_REQUEST unless the ID is a string of 1 to 256 bytes, with
+ * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with the errors of every `Admin` call.
+ *
+ * @example
+ * const outcome = await admin.jobIds.cancel('emails', 'welcome-ann');
+ * if (outcome === 'active') console.log('a worker already has the job');
+ */
 export class JobIdCalls {
   readonly #admin: Admin;
   readonly #calls: LeaderCalls;
@@ -88,7 +96,7 @@ export class JobIdCalls {
       : { topic, topicId, partition: job.partition, offset: job.offset, isDelayed: job.delayed };
   }
 
-  /** Requires to have added the job, or permission to delete the records of the topic. */
+  /** Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to delete the records of the topic. */
   async cancel(topic: string, id: string): Promise<CancelJobOutcome> {
     for (;;) {
       const job = await this.locate(topic, id);

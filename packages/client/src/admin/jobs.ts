@@ -38,6 +38,13 @@ interface Page {
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
 const COUNT_ATTEMPTS = 3;
 
+/**
+ * Inspects the jobs of a queue, and resends or discards dead ones. See `Admin` for the errors of every call.
+ *
+ * @example
+ * const { counts } = await admin.jobs.status('emails');
+ * if (counts.dead > 0) await admin.jobs.closeAll('emails', 'resend');
+ */
 export class JobCalls {
   readonly #admin: Admin;
   readonly #calls: LeaderCalls;
@@ -51,7 +58,7 @@ export class JobCalls {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Counts the jobs in each state. */
+  /** Counts the jobs in each state. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist. */
   async status(queue: string): Promise<QueueStatus> {
     const [partitions, deadLetters] = await Promise.all([
       this.#partitions(queue),
@@ -86,7 +93,10 @@ export class JobCalls {
     }
   }
 
-  /** Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. */
+  /**
+   * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
+   */
   async list(
     queue: string,
     state: JobState,
@@ -124,7 +134,10 @@ export class JobCalls {
     return this.#withWorkers(queue, jobs);
   }
 
-  /** The job at an offset of the queue or of its dead-letter topic. Undefined if it is finished, resent or discarded, and for a delayed job. */
+  /**
+   * The job at an offset of the queue or of its dead-letter topic. Undefined if it is finished, resent or discarded, and for a delayed job.
+   * Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
+   */
   async get(queue: string, job: JobReference): Promise<StoredJob | undefined> {
     const { topic, topicId = '', partition, offset } = locationOf(job, 'the job');
     const { jobs } = await (topic === queue
@@ -140,7 +153,10 @@ export class JobCalls {
     return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
   }
 
-  /** Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. */
+  /**
+   * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
+   * INVALID_REQUEST if the job is still in the queue's own topic, and with that topic's error if it does not accept the resent job.
+   */
   async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
     const { topic, topicId, partition, offset } = locationOf(job, 'the job');
     if (topic === queue) {

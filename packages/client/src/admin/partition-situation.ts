@@ -28,7 +28,7 @@ export interface PartitionSituation extends PartitionDescription {
   readonly answers: readonly ReplicaAnswer[];
 }
 
-/** `brokers` contains the brokers that were asked. */
+/** Combines metadata, replica states and topic configs into one entry per partition. `brokers` contains the brokers that were queried. */
 export function partitionSituations(
   topics: readonly TopicDescription[],
   brokers: readonly BrokerInfo[],

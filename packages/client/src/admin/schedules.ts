@@ -81,6 +81,14 @@ export interface RecurringRecord extends TopicPartition {
 
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
 
+/**
+ * Manages scheduled and recurring records. Calls reject with UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist, and with the errors of
+ * every `Admin` call.
+ *
+ * @example
+ * const receipt = await producer.send({ topic: 'reminders', value: 'call Ann', delayMs: 60_000 });
+ * await admin.schedules.cancel(receipt);
+ */
 export class ScheduleCalls {
   readonly #calls: LeaderCalls;
   readonly #settings: AdminSettings;
@@ -119,7 +127,10 @@ export class ScheduleCalls {
     }));
   }
 
-  /** Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result, or NOT_WAITING much later. */
+  /**
+   * Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result, or NOT_WAITING much later.
+   * Rejects with TOPIC_AUTHORIZATION_FAILED unless the caller owns the record or may delete the records of the topic.
+   */
   async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
     const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
     const records = [{ topic, topicId, partition, offset }];
@@ -128,7 +139,10 @@ export class ScheduleCalls {
     );
   }
 
-  /** Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the past means now. */
+  /**
+   * Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the past means now. Rejects with
+   * INVALID_REQUEST for an invalid time. Needs the same permission as `cancel`.
+   */
   async reschedule(id: ScheduledRecordId, deliverAtMs: number): Promise<RescheduleOutcome> {
     const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
     const records = [{ topic, topicId, partition, offset, deliverAtMs }];
@@ -137,6 +151,7 @@ export class ScheduleCalls {
     );
   }
 
+  /** Lists the recurring records of a partition, each with its next delivery time in milliseconds since the Unix epoch. */
   async listRecurring({ topic, partition }: TopicPartition): Promise<readonly RecurringRecord[]> {
     const partitions = [{ topic, partition }];
     const [answer] = await this.#calls.call(
@@ -181,6 +196,7 @@ export class ScheduleCalls {
     return answer!.nextAtMs;
   }
 
+  /** Removes the recurring record with this name. Resolves with NOT_FOUND if the partition has none. Needs the same permission as `cancel`. */
   async cancelRecurring(
     { topic, partition }: TopicPartition,
     name: string,

@@ -79,6 +79,13 @@ export interface QuotaDescription extends QuotaTarget {
 
 const SALT_BYTES = 24;
 
+/**
+ * Manages users, ACLs and quotas. Calls reject with CLUSTER_AUTHORIZATION_FAILED without permission, and with the errors of every `Admin` call.
+ *
+ * @example
+ * await admin.security.upsertCredential({ user: 'ann', password: 'correct horse' });
+ * await admin.security.alterQuotas({ user: 'ann' }, { producer_byte_rate: 1_000_000 });
+ */
 export class SecurityCalls {
   readonly #any: AnyBroker;
 
@@ -129,6 +136,7 @@ export class SecurityCalls {
     await this.#alter({ discardPrevious: [{ user, mechanism }] });
   }
 
+  /** Deletes a user's password for one mechanism. Rejects with RESOURCE_NOT_FOUND if there is none. */
   async deleteCredential(user: string, mechanism: ScramMechanism): Promise<void> {
     await this.#alter({ deletions: [{ user, mechanism }] });
   }
@@ -145,14 +153,20 @@ export class SecurityCalls {
     }));
   }
 
-  /** `unenforced` is true if no authorizer is configured: the ACLs have no effect yet. */
+  /**
+   * Creates ACLs. `unenforced` is true if no authorizer is configured: the ACLs have no effect yet. Rejects with INVALID_REQUEST if an entry is
+   * invalid; the other entries may have been created.
+   */
   async createAcls(acls: readonly AclEntry[]): Promise<{ readonly unenforced: boolean }> {
     const answer = await this.#any.change(securityService.CreateAcls, { acls: [...acls] });
     for (const { error } of answer.results) throwFromDetail(error);
     return { unenforced: answer.unenforced };
   }
 
-  /** Returns whether the cluster would allow the operation, and the ACL that decides. */
+  /**
+   * Returns whether the cluster would allow the operation, and the ACL that decides. Rejects with INVALID_REQUEST for an unknown operation or
+   * resource type.
+   */
   async explainAccess(question: AccessQuestion): Promise<AccessAnswer> {
     const answer = await this.#any.read(securityService.ExplainAccess, {
       ...question,
@@ -169,7 +183,10 @@ export class SecurityCalls {
     };
   }
 
-  /** Deletes all ACLs that match the filter and returns them. An absent field matches any value. */
+  /**
+   * Deletes all ACLs that match the filter and returns them. An absent field matches any value. Rejects with INVALID_REQUEST for an invalid
+   * filter.
+   */
   async deleteAcls(filter: Partial<AclEntry>): Promise<readonly AclEntry[]> {
     const answer = await this.#any.change(securityService.DeleteAcls, { filters: [filter] });
     return answer.results.flatMap(({ error, deleted }) => {
@@ -178,13 +195,17 @@ export class SecurityCalls {
     });
   }
 
+  /** Lists the ACLs that match the filter. An absent field matches any value. Rejects with INVALID_REQUEST for an invalid filter. */
   async describeAcls(filter: Partial<AclEntry> = {}): Promise<readonly AclEntry[]> {
     const answer = await this.#any.read(securityService.DescribeAcls, { filter });
     throwFromDetail(answer.error);
     return answer.acls;
   }
 
-  /** Sets quotas by their Kafka names. An undefined value removes the quota. */
+  /**
+   * Sets quotas by their Kafka names, such as `producer_byte_rate` in bytes per second. An undefined value removes the quota. Rejects with
+   * INVALID_REQUEST for an unknown name or an invalid value.
+   */
   async alterQuotas(
     target: QuotaTarget,
     values: Readonly<Record<string, number | undefined>>,
@@ -198,6 +219,7 @@ export class SecurityCalls {
     for (const { error } of answer.results) throwFromDetail(error);
   }
 
+  /** Lists the quotas of all users, client IDs and IP addresses, by the names that `alterQuotas` uses. */
   async describeQuotas(): Promise<readonly QuotaDescription[]> {
     const answer = await this.#any.read(securityService.DescribeClientQuotas, {});
     throwFromDetail(answer.error);

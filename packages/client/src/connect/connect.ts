@@ -30,8 +30,8 @@ const connectOptions = knownProperties<ConnectOptions>({
 });
 
 /**
- * `brokers` are addresses as `host:port`, in a list or separated by commas. The first call that needs a broker connects. Throws INVALID_CONFIG for
- * an invalid address or setting.
+ * Creates a client for queues and topics. `brokers` are addresses as `host:port`, in a list or separated by commas. The first call that needs a
+ * broker connects. Throws INVALID_CONFIG for an invalid address or setting, and INVALID_REQUEST for an unknown option.
  */
 export function connect(brokers: string | readonly string[], options: ConnectOptions = {}): Tidemark {
   if (typeof brokers !== 'string' && !Array.isArray(brokers)) {
@@ -51,6 +51,13 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   return new Tidemark(new SharedClients(clientOptions, guarded(onError)));
 }
 
+/**
+ * The client that `connect` returns. Its queues and topics are created on first use, and are closed with it.
+ *
+ * @example
+ * await using tidemark = connect('localhost:9290');
+ * await tidemark.queue('emails').add({ to: 'ann@example.com' });
+ */
 export class Tidemark {
   readonly #clients: SharedClients;
 
@@ -59,19 +66,26 @@ export class Tidemark {
     this.#clients = clients;
   }
 
-  /** A queue of jobs, each for one worker. `T` is the type of their data, `R` that of the handler's result. */
+  /**
+   * A queue of jobs, each for one worker. `T` is the type of their data, `R` that of the handler's result. Throws INVALID_TOPIC_EXCEPTION for an
+   * invalid name, and INVALID_REQUEST for an invalid option.
+   */
   queue<T = unknown, R = unknown>(name: string, options: QueueOptions<T> = {}): Queue<T, R> {
     return new Queue(this.#clients, name, options);
   }
 
-  /** A topic, whose records each group processes in order. */
+  /**
+   * A topic, whose records each group processes in order. Throws INVALID_TOPIC_EXCEPTION for an invalid name, and INVALID_REQUEST for an invalid
+   * option.
+   */
   topic<T = unknown>(name: string, options: TopicOptions<T> = {}): Topic<T> {
     return new Topic(this.#clients, name, options);
   }
 
   /**
    * Stores all jobs and records that `work` adds with the option `transaction`, or none of them. Resolves with its result after the commit. If it
-   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Commits run one after the other.
+   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Commits run one after the other. Rejects with the error of
+   * `work` or of a record, and with RECORD_LIST_TOO_LARGE above 32 MiB.
    */
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
     return this.#clients.transaction(work);
@@ -85,6 +99,7 @@ export class Tidemark {
     return this.#clients.close(options);
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

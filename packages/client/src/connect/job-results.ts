@@ -9,7 +9,17 @@ import { DataFormat } from './data-format.ts';
 const ERROR_HEADER = 'tidemark.error';
 const MAX_MESSAGE_CHARACTERS = 10_000;
 
-/** The handler of a request has thrown an error with this message. */
+/**
+ * The handler of a request has thrown an error with this message.
+ *
+ * @example
+ * try {
+ *   await tidemark.queue('quotes').request({ item: 'tea' });
+ * } catch (error) {
+ *   if (!(error instanceof HandlerError)) throw error;
+ *   console.error(error.errorName, error.message);
+ * }
+ */
 export class HandlerError extends Error {
   override readonly name = 'HandlerError';
   /** The name of the handler's error, such as `RangeError`. */

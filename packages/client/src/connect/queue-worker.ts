@@ -15,7 +15,14 @@ import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 
 type LockedJob = Job<string, Uint8Array>;
 
-/** What the handler of a queue receives. */
+/**
+ * What the handler of a queue receives.
+ *
+ * @example
+ * tidemark.queue<{ url: string }>('webhooks').process(async (job) => {
+ *   await fetch(job.data.url, { method: 'POST', signal: job.signal });
+ * });
+ */
 export class QueueJob<T> {
   /** Undefined if the job was added without an ID. */
   readonly id: string | undefined;

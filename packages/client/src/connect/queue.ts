@@ -132,7 +132,17 @@ const withQuartzDays = (expression: string): string =>
 const addResult = (receipt?: Receipt): AddResult =>
   receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
 
-/** `T` is the type of the jobs' data, `R` that of the handler's result. Invalid options fail with INVALID_REQUEST. */
+/**
+ * A job queue. `T` is the type of the jobs' data, `R` that of the handler's result. Durations are milliseconds, or strings such as `'10s'`.
+ *
+ * Calls fail with INVALID_REQUEST for an invalid argument or a closed client, with `BrokersUnreachable` if no broker was ever reached, and with
+ * an `*_AUTHORIZATION_FAILED` error without permission.
+ *
+ * @example
+ * const emails = tidemark.queue<{ to: string }>('emails', { attempts: 3 });
+ * emails.process((job) => console.log(job.data.to), { concurrency: 10 });
+ * await emails.add({ to: 'ann@example.com' }, { delay: '10s' });
+ */
 export class Queue<T = unknown, R = unknown> {
   readonly name: string;
   readonly #clients: SharedClients;
@@ -177,8 +187,9 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same `key`
-   * run one after the other, in the order in which they become due.
+   * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same
+   * `key` run one after the other, in the order in which they become due. Rejects with INVALID_RECORD if `data` cannot be serialized, and with
+   * the errors of `Producer.send`. After REQUEST_TIMED_OUT, the job may have been stored; an `id` makes a retry safe.
    */
   add(data: T, options?: AddOptions): Promise<AddResult>;
   add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
@@ -208,8 +219,9 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the next
-   * time. See docs/guides/scheduled-records.md for the expressions.
+   * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the
+   * next time. See docs/guides/scheduled-records.md for the expressions. Rejects with INVALID_REQUEST if the expression is invalid or never matches,
+   * and with INVALID_RECORD if `data` cannot be serialized.
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {
@@ -232,7 +244,7 @@ export class Queue<T = unknown, R = unknown> {
     });
   }
 
-  /** Resolves with false if the queue has no schedule with this name. */
+  /** Removes a schedule that `cron` has created. Resolves with false if the queue has no schedule with this name. */
   removeCron(name: string): Promise<boolean> {
     const partition = { topic: this.name, partition: 0 };
     return this.#ifUsed(
@@ -269,8 +281,9 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Starts a worker. A job is complete when the handler returns. If it throws, the job is repeated after the backoff, and becomes a dead letter after
-   * the last attempt or an `UnrecoverableError`. A job can run twice, for example if a worker crashes just before its result is stored.
+   * Starts a worker. A job is complete when the handler returns. If it throws, the job is repeated after the backoff, and becomes a dead letter
+   * after the last attempt or an `UnrecoverableError`. A job can run twice, for example if a worker crashes just before its result is stored.
+   * Errors of the handler and of the worker go to `onError` of `connect`.
    */
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
     requireHandler(handler, 'process(handler, options)');
@@ -298,10 +311,12 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(() => setPaused(this.#clients, this.name, true));
   }
 
+  /** Resumes the delivery of jobs to all workers after `pause`. */
   resume(): Promise<void> {
     return this.#clients.call(() => setPaused(this.#clients, this.name, false));
   }
 
+  /** Whether the queue is paused, by this process or any other. */
   isPaused(): Promise<boolean> {
     return this.#clients.call(() => isPaused(this.#clients.provisioner, this.name));
   }
@@ -330,17 +345,26 @@ export class Queue<T = unknown, R = unknown> {
     return listed.map((job) => jobInfo(job, this.#format));
   }
 
-  /** Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. */
+  /**
+   * Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. Rejects with
+   * INVALID_REQUEST if the job is not dead.
+   */
   resend(job: JobReference): Promise<boolean> {
     return this.#ifUsed(({ jobs }) => this.#retaining(jobs.close(this.name, 'resend', job)), false);
   }
 
-  /** Resends the jobs that are dead now, and resolves with their number. */
+  /**
+   * Resends the jobs that are dead now, and resolves with their number. If the topic does not accept some of them, resends the others and then
+   * rejects with the topic's error.
+   */
   resendAll(): Promise<number> {
     return this.#ifUsed(({ jobs }) => this.#retaining(jobs.closeAll(this.name, 'resend')), 0);
   }
 
-  /** Removes a job from the dead ones. Resolves with false if it was already resent or discarded. */
+  /**
+   * Removes a job from the dead ones. Resolves with false if it was already resent or discarded. Rejects with INVALID_REQUEST if the job is not
+   * dead.
+   */
   discard(job: JobReference): Promise<boolean> {
     return this.#ifUsed(({ jobs }) => jobs.close(this.name, 'discard', job), false);
   }

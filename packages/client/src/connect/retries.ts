@@ -15,7 +15,14 @@ export interface RetryOptions {
   readonly deadLetterTopic?: string | undefined;
 }
 
-/** A handler throws it if another attempt cannot help. The job or record becomes a dead letter at once. */
+/**
+ * A handler throws it if another attempt cannot help. The job or record becomes a dead letter at once.
+ *
+ * @example
+ * tidemark.queue<{ to: string }>('emails').process(({ data }) => {
+ *   if (!data.to.includes('@')) throw new UnrecoverableError(`invalid address: ${data.to}`);
+ * });
+ */
 export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError';
 }

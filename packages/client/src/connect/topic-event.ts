@@ -2,7 +2,13 @@
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { TransactionBuffer } from './transaction-buffer.ts';
 
-/** What the handler of a topic receives. */
+/**
+ * What the handler of a topic receives.
+ *
+ * @example
+ * const invoices = tidemark.queue('invoices');
+ * tidemark.topic('orders').process('billing', ({ data, transaction }) => invoices.add(data, { transaction }));
+ */
 export class TopicEvent<T> {
   readonly data: T;
   readonly key: string | undefined;

@@ -36,7 +36,15 @@ const processOptions = knownProperties<TopicProcessOptions>({
   maxProcessingTime: true,
 });
 
-/** `T` is the type of the records' data. Invalid options fail with INVALID_REQUEST. */
+/**
+ * A stream of records that each group processes in order. `T` is the type of their data. Calls fail with INVALID_REQUEST for an invalid option
+ * or a closed client.
+ *
+ * @example
+ * const orders = tidemark.topic<{ total: number }>('orders');
+ * orders.process('billing', (event) => console.log(event.key, event.data.total));
+ * await orders.send({ total: 42 }, { key: 'ann' });
+ */
 export class Topic<T = unknown> {
   readonly name: string;
   readonly #clients: SharedClients;
@@ -55,7 +63,10 @@ export class Topic<T = unknown> {
     this.#setUp = once(() => clients.provisioner.ensureTopic({ name, partitions }));
   }
 
-  /** Resolves when the record is stored. In a transaction, it resolves at once, and the record is stored with the commit. */
+  /**
+   * Appends a record, and resolves when it is stored. In a transaction, it resolves at once, and the record is stored with the commit. Rejects
+   * with INVALID_RECORD if `data` cannot be serialized, and with the errors of `Producer.send`.
+   */
   send(data: T, options: SendOptions = {}): Promise<void> {
     return this.#clients.write(
       () => {
@@ -69,10 +80,13 @@ export class Topic<T = unknown> {
 
   /**
    * Starts a worker of the consumer group, which gets all committed records, from the earliest one. What the handler writes with the event's
-   * `transaction` is committed together with the group's position, so it is written exactly once. The handler itself can be called again for a record.
+   * `transaction` is committed together with the group's position, so it is written exactly once. The handler itself can be called again for a
+   * record.
    *
-   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record becomes
-   * a dead letter, and the partition continues. An attempt that crashes the process counts, too.
+   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record
+   * becomes a dead letter, and the partition continues. An attempt that crashes the process counts, too.
+   *
+   * Throws INVALID_TOPIC_EXCEPTION for an invalid group name. Later errors go to `onError` of `connect`.
    */
   process(
     group: string,

@@ -18,7 +18,16 @@ export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
 /** Estimated size of the objects of a record. */
 const WRITE_BYTES = 128;
 
-/** Pass it as the option `transaction` of `Queue.add` and `Topic.send`. It holds up to 32 MiB. */
+/**
+ * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add` and `Topic.send`, which reject with
+ * INVALID_TXN_STATE once the transaction has ended.
+ *
+ * @example
+ * await tidemark.transaction(async (transaction) => {
+ *   await tidemark.topic('orders').send({ id: 7 }, { transaction });
+ *   await tidemark.queue('invoices').add({ orderId: 7 }, { transaction });
+ * });
+ */
 export class TransactionBuffer {
   readonly #writes: Write[] = [];
   #sizeBytes = 0;

@@ -16,8 +16,13 @@ export interface UnreachableAddress {
 }
 
 /**
- * No address in `brokers` belongs to a broker that accepts this client. `error` is NETWORK_EXCEPTION, or the reason why all addresses
- * reject the client, e.g. SASL_AUTHENTICATION_FAILED.
+ * No address in `brokers` belongs to a broker that accepts this client. `error` is NETWORK_EXCEPTION, or the reason why all addresses reject
+ * the client, e.g. SASL_AUTHENTICATION_FAILED.
+ *
+ * @example
+ * if (error instanceof BrokersUnreachable) {
+ *   for (const { address, cause } of error.addresses) console.error(address, cause);
+ * }
  */
 export class BrokersUnreachable extends TidemarkError {
   readonly addresses: readonly UnreachableAddress[];

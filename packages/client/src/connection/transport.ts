@@ -13,8 +13,11 @@ import {
 
 /** A bidirectional stream. Ends with exactly one 'error' or 'end' event. It has no deadline, so the caller must monitor it. */
 export interface CallStream<Request, Answer> {
+  /** Receives each response, in order. */
   on(event: 'data', listener: (answer: Answer) => void): unknown;
+  /** Receives the cause if the stream fails. */
   on(event: 'error', listener: (cause: unknown) => void): unknown;
+  /** Called if the server ends the stream without an error. */
   on(event: 'end', listener: () => void): unknown;
   /** `taken` is called once the transport has accepted the message, but not after the stream has ended. */
   write(message: Request, taken?: () => void): unknown;

@@ -19,6 +19,14 @@ export interface BatchOrigin<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
 }
 
+/**
+ * A batch of records from one partition, as the broker has stored it.
+ *
+ * @example
+ * for await (const batch of consumer.batches()) {
+ *   for (const record of batch) console.log(batch.partition, record.offset);
+ * }
+ */
 export class ConsumerBatch<K, V> {
   readonly topic: string;
   readonly partition: number;
@@ -41,6 +49,7 @@ export class ConsumerBatch<K, V> {
     return Math.max(batchBaseOffset(this.bytes), this.#origin.fromOffset);
   }
 
+  /** The last offset that the batch covers. Reading continues at `lastOffset + 1`. */
   get lastOffset(): number {
     return batchLastOffset(this.bytes);
   }
@@ -50,6 +59,7 @@ export class ConsumerBatch<K, V> {
     return this.#origin.isSkipped ? 0 : batchRecordCount(this.bytes);
   }
 
+  /** The latest timestamp in the batch, in milliseconds since the Unix epoch. */
   get maxTimestampMs(): number {
     return batchMaxTimestamp(this.bytes);
   }

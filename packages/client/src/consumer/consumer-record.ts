@@ -26,6 +26,14 @@ export function deserializersOf<K, V>(options: {
   };
 }
 
+/**
+ * A record that a consumer has read. Its bytes are views of the fetched batch.
+ *
+ * @example
+ * for (const record of await consumer.poll({ timeoutMs: 1000 })) {
+ *   console.log(record.key, record.value, new Date(record.timestampMs));
+ * }
+ */
 export class ConsumerRecord<K, V> {
   readonly topic: string;
   readonly partition: number;

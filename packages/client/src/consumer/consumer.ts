@@ -103,6 +103,16 @@ export interface ReadBatchesOptions extends ReadOptions {
 
 const CLOSE_TIMEOUT_MS = 30_000;
 
+/**
+ * Reads records in order, from partitions that a group or the application assigns. `K` and `V` are the types that the deserializers return.
+ * Methods that need a group fail with INVALID_GROUP_ID without `groupId`. After `close`, polling, assigning and committing fail with
+ * INVALID_REQUEST.
+ *
+ * @example
+ * await using consumer = new Consumer({ brokers: ['localhost:9290'], groupId: 'billing', valueDeserializer: stringDeserializer });
+ * consumer.subscribe(['orders']);
+ * for await (const record of consumer) console.log(record.offset, record.value);
+ */
 export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   readonly #wiring: Wiring;
   readonly #settings: ConsumerSettings;
@@ -118,6 +128,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   #whole: WholeTopics | undefined;
   #closing: Promise<void> | undefined;
 
+  /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ConsumerOptions<K, V>) {
     this.#settings = consumerSettings(options.config, options.groupId);
     this.#wiring = wire(options);
@@ -191,13 +202,14 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return { ...this.#metrics };
   }
 
+  /** The partitions that are assigned now, including paused ones. */
   get assignment(): readonly TopicPartition[] {
     return [...this.#fetcher.partitions].map(({ topic, partition }) => ({ topic, partition }));
   }
 
   /**
-   * Joins the consumer's group, which distributes the partitions of the subscribed topics among its members. A pattern also matches
-   * topics created later. Replaces the previous subscription.
+   * Joins the consumer's group, which distributes the partitions of the subscribed topics among its members. A pattern also matches topics
+   * created later. Replaces the previous subscription. Throws INVALID_CONFIG if `topics` is a string instead of a list.
    */
   subscribe(topics: readonly string[] | RegExp, listener: RebalanceListener = {}): void {
     refuseText('subscribe', topics);
@@ -248,7 +260,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return { groupId, memberId, generationId, groupInstanceId: instanceId };
   }
 
-  /** Used by `Transaction.sendOffsets`. */
+  /** Implements `OffsetSource`. Applications call `Transaction.sendOffsets` instead. */
   async commitInTransaction(
     producer: TransactionalProducer,
     offsets: readonly OffsetToCommit[] | undefined,
@@ -265,9 +277,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Assigns exactly these partitions. Partitions that were already assigned keep their position unless a new one is given. With a group
-   * id, reading starts at the committed offsets and the consumer commits without joining the group. No other consumer should use that
-   * group then.
+   * Assigns exactly these partitions. Partitions that were already assigned keep their position unless a new one is given. With a group id,
+   * reading starts at the committed offsets and the consumer commits without joining the group. No other consumer should use that group then.
+   * Throws INVALID_REQUEST if the consumer has subscribed or a position is invalid.
    */
   assign(assignments: readonly Assignment[]): void {
     this.#checkAssignable();
@@ -277,10 +289,10 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Assigns all partitions of these topics, given by name or pattern, including partitions and topics created later. Use it for consumers
-   * that each read everything. Starts at the given position or as `auto.offset.reset` says; new partitions are read from their start.
-   * With a group id, reading starts at the committed offsets, as with `assign`. Replaces the previous assignment. Resolves with the
-   * current partitions. Rejects if no broker answers within `request.timeout.ms`.
+   * Assigns all partitions of these topics, given by name or pattern, including partitions and topics created later. Use it for consumers that
+   * each read everything. Starts at the given position or as `auto.offset.reset` says; new partitions are read from their start. With a group id,
+   * reading starts at the committed offsets, as with `assign`. Replaces the previous assignment. Resolves with the current partitions. Rejects if
+   * no broker answers within `request.timeout.ms`. Rejects with INVALID_REQUEST if the consumer has subscribed.
    */
   async assignAll(
     wanted: readonly string[] | RegExp,
@@ -314,8 +326,8 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Stops delivery from these partitions until `resume`. Prefetched records are kept unless they take too much of the broker's prefetch
-   * window.
+   * Stops delivery from these partitions until `resume`. Prefetched records are kept unless they take too much of the broker's prefetch window.
+   * Throws INVALID_REQUEST if a partition is not assigned.
    */
   pause(partitions: readonly TopicPartition[]): void {
     for (const at of partitions) {
@@ -327,6 +339,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     }
   }
 
+  /** Resumes delivery from paused partitions. Throws INVALID_REQUEST if a partition is not assigned. */
   resume(partitions: readonly TopicPartition[]): void {
     for (const at of partitions) {
       const partition = this.#assigned(at);
@@ -336,7 +349,10 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#reads.news();
   }
 
-  /** Returns the offset of the next record to be delivered from the partition. Waits until it is known. */
+  /**
+   * Returns the offset of the next record to be delivered from the partition. Waits until it is known. Rejects with INVALID_REQUEST if the
+   * partition is not assigned, with the error that has stopped the partition, or with the signal's reason.
+   */
   async position(at: TopicPartition, options: ReadOptions = {}): Promise<number> {
     for (;;) {
       const partition = this.#assigned(at);
@@ -350,42 +366,53 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     }
   }
 
-  /** Returns the log start offset of each partition. */
+  /**
+   * Returns the log start offset of each partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist, and with REQUEST_TIMED_OUT
+   * after `default.api.timeout.ms`.
+   */
   beginningOffsets(partitions: readonly TopicPartition[]): Promise<FoundOffset[]> {
     return this.#lookUp(partitions, 'start');
   }
 
   /**
    * Returns the offset after the last record of each partition that can be read: the high watermark, or the last stable offset with
-   * `isolation.level=read_committed`.
+   * `isolation.level=read_committed`. Rejects like `beginningOffsets`.
    */
   endOffsets(partitions: readonly TopicPartition[]): Promise<FoundOffset[]> {
     return this.#lookUp(partitions, 'end');
   }
 
-  /** Returns the first offset at or after the timestamp for each partition; -1 if there is none. */
+  /**
+   * Returns the first offset at or after the timestamp for each partition; -1 if there is none. `timestampMs` is in whole milliseconds since the
+   * Unix epoch. Rejects with INVALID_REQUEST if it is invalid, and otherwise like `beginningOffsets`.
+   */
   async offsetsForTime(partitions: readonly TopicPartition[], timestampMs: number): Promise<FoundOffset[]> {
     for (const at of partitions) checkPosition(at, { timestampMs });
     return this.#lookUp(partitions, { timestampMs });
   }
 
-  /** Returns up to `maxRecords` as soon as one is available, or none after `timeoutMs`. */
+  /**
+   * Returns up to `maxRecords` as soon as one is available, or none after `timeoutMs`. Rejects with INVALID_REQUEST during `run`, with
+   * `BrokersUnreachable`, or with an error of the group. The error of a partition, such as OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE or
+   * `LogTruncationError`, is reported once; the next call continues with the other partitions.
+   */
   poll(options: PollOptions = {}): Promise<ConsumerRecord<K, V>[]> {
     return this.#reads.poll(options);
   }
 
-  /** Iterates over records until `break`, `close()` or abort. */
+  /** Same as `records()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord<K, V>> {
     return this.records();
   }
 
+  /** Iterates over records until `break`, `close()` or abort. The iteration throws the errors of `poll`. */
   records(options: ReadOptions = {}): AsyncIterableIterator<ConsumerRecord<K, V>> {
     return this.#reads.records(options.signal);
   }
 
   /**
-   * Iterates over whole batches. This is the fastest way to read, since it creates record objects only on request. A batch counts as read
-   * when it is delivered. Do not combine with poll() or records() on the same partitions.
+   * Iterates over whole batches. This is the fastest way to read, since it creates record objects only on request. A batch counts as read when it
+   * is delivered. Do not combine with poll() or records() on the same partitions. The iteration throws the errors of `poll`.
    */
   batches(options: ReadBatchesOptions = {}): AsyncIterableIterator<ConsumerBatch<K, V>> {
     return this.#reads.batches(options.signal, options.withEmpty === true);
@@ -393,8 +420,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
 
   /**
    * Passes each record to `eachMessage`, or each batch to `eachBatch`. Calls are sequential within a partition, with up to `concurrency`
-   * partitions in parallel. Records count as processed, and are included in automatic commits, when the handler returns. Resolves after
-   * an abort or `close()`, once running handlers have finished. Rejects with a handler's error; the failed record is delivered again.
+   * partitions in parallel. Records count as processed, and are included in automatic commits, when the handler returns. Resolves after an abort
+   * or `close()`, once running handlers have finished. Rejects with a handler's error; the failed record is delivered again. Rejects with
+   * INVALID_REQUEST for invalid options or a concurrent run. Errors of partitions go to `onError`.
    */
   run(options: RunOptions<K, V>): Promise<void> {
     return this.#reads.run(options);
@@ -410,6 +438,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return this.#closing;
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -27,7 +27,13 @@ export interface ResumedTruncation extends LogTruncation {
   readonly resumedAt: OffsetSpec;
 }
 
-/** Uses OFFSET_OUT_OF_RANGE, because Kafka's LogTruncationException extends OffsetOutOfRangeException. */
+/**
+ * Records that the consumer has read are no longer in the log. Thrown with `auto.offset.reset=none`. `error` is OFFSET_OUT_OF_RANGE, because
+ * Kafka's LogTruncationException extends OffsetOutOfRangeException.
+ *
+ * @example
+ * if (error instanceof LogTruncationError) consumer.seek(error, error.divergentOffset ?? 'start');
+ */
 export class LogTruncationError extends TidemarkError implements LogTruncation {
   readonly topic: string;
   readonly partition: number;

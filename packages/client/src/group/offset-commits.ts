@@ -25,7 +25,12 @@ export function wireOffset({ topic, partition, offset, leaderEpoch = -1, metadat
   return { topic, partition, offset, ...(leaderEpoch < 0 ? {} : { leaderEpoch }), metadata };
 }
 
-/** Some or all offsets were not committed. `cause` is the coordinator's error, `offsets` the affected offsets. */
+/**
+ * Some or all offsets were not committed. `cause` is the coordinator's error, `offsets` the affected offsets.
+ *
+ * @example
+ * if (error instanceof CommitFailed) console.warn('records may be delivered again:', error.offsets);
+ */
 export class CommitFailed extends TidemarkError {
   readonly offsets: readonly OffsetToCommit[];
 

@@ -50,6 +50,7 @@ export interface PartitionExplanation {
   readonly next: readonly NextStep[];
 }
 
+/** Explains a result of `Admin.describePartitions`: whether the partition accepts writes, which replicas can lead it, and what to do next. */
 export function explainPartition(situation: PartitionSituation): PartitionExplanation {
   const highWatermark = knownHighWatermark(situation);
   const replicas = situation.answers.map((answer) => explainReplica(situation, answer));

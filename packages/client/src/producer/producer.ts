@@ -67,6 +67,14 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
+/**
+ * Writes records to topics, in batches. `K` and `V` are the types that the serializers accept. The methods for transactions throw
+ * INVALID_REQUEST without `transactional.id`, and reject with `ProducerFenced` once another producer uses that ID.
+ *
+ * @example
+ * await using producer = new Producer({ brokers: ['localhost:9290'] });
+ * const { partition, offset } = await producer.send({ topic: 'orders', key: 'ann', value: 'tea' });
+ */
 export class Producer<K = Bytes, V = Bytes> {
   readonly #wiring: Wiring;
   readonly #clock: Clock;
@@ -93,6 +101,7 @@ export class Producer<K = Bytes, V = Bytes> {
   /** `close` has failed all records that were left. */
   #hasEnded = false;
 
+  /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
     this.#settings = producerSettings(options.config);
     this.#wiring = wire(options);
@@ -190,10 +199,15 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Sends a record. Resolves with a receipt once `acks` is satisfied, or rejects with a `TidemarkError`. Waits up to `max.block.ms` if
-   * `buffer.memory` is exhausted or the topic is unknown.
+   * Sends a record. Resolves with a receipt once `acks` is satisfied. Waits up to `max.block.ms` if `buffer.memory` is exhausted or the topic is
+   * unknown.
+   *
+   * Rejects with INVALID_RECORD if a serializer or the partitioner fails, INVALID_TXN_STATE if a transactional producer has no open transaction,
+   * INVALID_REQUEST after `close`, or an error such as MESSAGE_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED. Rejects with
+   * REQUEST_TIMED_OUT if the buffer stays full, or after `delivery.timeout.ms`; in the second case, the record may have been stored.
    */
   send(record: ProducerRecord<K, V>): Promise<Receipt>;
+  /** Sends a record, and calls `callback` once with the error or the receipt. Errors that the callback throws go to `onError`. */
   send(record: ProducerRecord<K, V>, callback: DeliveryCallback): void;
   send(record: ProducerRecord<K, V>, callback?: DeliveryCallback): Promise<Receipt> | undefined {
     if (callback !== undefined) {
@@ -212,16 +226,17 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Sends a record without reporting its outcome. Errors go to `onError` and the metrics. If this returns false, await `ready()` before
-   * the next record.
+   * Sends a record without reporting its outcome. Errors go to `onError` and the metrics. If this returns false, await `ready()` before the next
+   * record. Throws INVALID_REQUEST after `close`. A transactional producer also throws if no transaction is open or it has failed.
    */
   sendOneWay(record: ProducerRecord<K, V>): boolean {
     return this.#take(record, undefined);
   }
 
   /**
-   * The fastest way to send: takes raw bytes, skips interceptors and allocates nothing per record. Otherwise like `sendOneWay`. The bytes
-   * are copied before the call returns. If it returns false, do not modify them until `ready()` resolves.
+   * The fastest way to send: takes raw bytes, skips interceptors and allocates nothing per record. Otherwise like `sendOneWay`. The bytes are
+   * copied before the call returns. If it returns false, do not modify them until `ready()` resolves. `timestampMs` is in milliseconds since the
+   * Unix epoch, and defaults to now.
    */
   sendBytes(
     topic: string,
@@ -243,7 +258,10 @@ export class Producer<K = Bytes, V = Bytes> {
     return new Promise((resolve) => this.#onRoom.add(resolve));
   }
 
-  /** Sends all open batches without waiting for `linger.ms`. Resolves once all previous records have succeeded or failed. */
+  /**
+   * Sends all open batches without waiting for `linger.ms`. Resolves once all previous records have succeeded or failed. Does not reject for
+   * failed records.
+   */
   async flush(): Promise<void> {
     this.#accumulator.beginEager();
     try {
@@ -256,7 +274,8 @@ export class Producer<K = Bytes, V = Bytes> {
 
   /**
    * Runs `work` in a transaction and returns its result. Commits after `work` has succeeded and all records are stored. Otherwise, aborts and
-   * rejects with the cause. Requires `transactional.id`. A producer runs one transaction at a time.
+   * rejects with the cause. Requires `transactional.id`. A producer runs one transaction at a time. A concurrent call rejects with
+   * INVALID_TXN_STATE. After `TransactionOutcomeUnknown`, the transaction may have been committed.
    */
   transaction<T>(
     work: (transaction: Transaction<K, V>) => T | Promise<T>,
@@ -274,14 +293,18 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Waits for the producer ID. Getting it fences earlier producers with the same `transactional.id` and aborts their open transaction.
-   * Optional: the producer requests it when it is created, and the first transaction waits for it, too.
+   * Waits for the producer ID. Getting it fences earlier producers with the same `transactional.id` and aborts their open transaction. Optional:
+   * the producer requests it when it is created, and the first transaction waits for it, too. Rejects with INVALID_TXN_STATE if a transaction is
+   * open.
    */
   initTransactions(): Promise<void> {
     return this.#requireTransactions().manager.init();
   }
 
-  /** Begins a transaction that `commitTransaction` or `abortTransaction` ends. Prefer `transaction`. */
+  /**
+   * Begins a transaction that `commitTransaction` or `abortTransaction` ends. Prefer `transaction`. Rejects with INVALID_TXN_STATE if the
+   * previous one has not ended.
+   */
   beginTransaction(): Promise<void> {
     return this.#requireTransactions().begin();
   }
@@ -295,19 +318,26 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Commits after all records are stored. Rejects if one of them has failed; then call `abortTransaction`. After REQUEST_TIMED_OUT, the
-   * outcome is unknown; then call `commitTransaction` again.
+   * Commits after all records are stored. Rejects if one of them has failed; then call `abortTransaction`. After REQUEST_TIMED_OUT, the outcome
+   * is unknown; then call `commitTransaction` again. Rejects with INVALID_TXN_STATE if no transaction is open, and with TRANSACTION_ABORTABLE if
+   * it has exceeded `transaction.timeout.ms`.
    */
   commitTransaction(options: CommitTransactionOptions = {}): Promise<void> {
     return this.#requireTransactions().commit(options);
   }
 
-  /** Drops records that are still waiting, and aborts the transaction. */
+  /**
+   * Drops records that are still waiting, and aborts the transaction. Rejects with INVALID_TXN_STATE if none is open, and with
+   * `TransactionOutcomeUnknown` if the coordinator does not confirm the abort within `max.block.ms`.
+   */
   abortTransaction(): Promise<void> {
     return this.#requireTransactions().manager.abort();
   }
 
-  /** Returns the topic's partitions and their leaders. Waits up to `max.block.ms` for an unknown topic. */
+  /**
+   * Returns the topic's partitions and their leaders. Waits up to `max.block.ms`. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not
+   * exist, and with REQUEST_TIMED_OUT or `BrokersUnreachable` if no broker responds.
+   */
   async partitionsFor(topic: string): Promise<readonly PartitionInfo[]> {
     const info = await this.#wiring.metadata.waitForTopic(topic, this.#settings.maxBlockMs);
     return info.partitions;
@@ -323,6 +353,7 @@ export class Producer<K = Bytes, V = Bytes> {
     return this.#closing;
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -40,9 +40,15 @@ const MAX_REASON = 1_000;
 const LOCK_MARGIN = 0.05;
 
 /**
- * A record that only this consumer processes at the moment. Call exactly one of `accept`, `fail`, `release` and `reject`. They resolve with true when
- * the broker has stored the result, and with false if the lock was lost. Others then get the record again, unless the broker had stored the result and
- * failed before it could confirm it. They never reject, but a second call throws INVALID_REQUEST.
+ * A record that only this consumer processes at the moment. Call exactly one of `accept`, `fail`, `release` and `reject`. They resolve with
+ * true when the broker has stored the result, and with false if the lock was lost. Others then get the record again, unless the broker had
+ * stored the result and failed before it could confirm it. They never reject, but a second call throws INVALID_REQUEST.
+ *
+ * @example
+ * for await (const job of queueConsumer) {
+ *   if (job.record.value === null) await job.reject({ reason: 'the record has no value' });
+ *   else await job.accept();
+ * }
  */
 export class Job<K, V> {
   readonly record: ConsumerRecord<K, V>;
@@ -94,16 +100,20 @@ export class Job<K, V> {
     return this.#locked.memberId;
   }
 
+  /** Whether `accept`, `fail`, `release` or `reject` was called. The broker may not have stored the result yet. */
   get isAcknowledged(): boolean {
     return this.#result !== undefined;
   }
 
-  /** The record is processed. */
+  /** Marks the record as processed, so that the group does not deliver it again. */
   accept(): Promise<boolean> {
     return this.#end('accept');
   }
 
-  /** The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. */
+  /**
+   * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. Throws
+   * INVALID_REQUEST unless `delayMs` is a whole number of milliseconds from 0 to 7 days.
+   */
   fail(options: FailOptions = {}): Promise<boolean> {
     requireKnown('fail', failOptions, options);
     const { delayMs, reason } = options;

@@ -63,6 +63,13 @@ export interface QueueCloseOptions {
 const CLOSE_TIMEOUT_MS = 30_000;
 const MAX_PROCESSING_MS = 60 * 60_000;
 
+/**
+ * A member of a share group (KIP-932). Any number of members can share a partition; each record is locked for one of them at a time.
+ *
+ * @example
+ * await using queueConsumer = new QueueConsumer({ brokers: ['localhost:9290'], groupId: 'mailers', topics: ['emails'] });
+ * await queueConsumer.run((job) => console.log(job.record.value), { concurrency: 10 });
+ */
 export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #options: QueueConsumerOptions<K, V>;
   readonly #settings: QueueSettings;
@@ -128,14 +135,15 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#unknown = new UnknownTopics({ metadata, requestTimeoutMs, tell: this.#onError });
   }
 
-  /**
-   * Iterates over jobs until `break`, `close()` or abort. Acknowledge each of them. Several iterations can run at the same time. Throws errors
-   * that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED; the next iteration tries again.
-   */
+  /** Same as `jobs()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<Job<K, V>> {
     return this.jobs();
   }
 
+  /**
+   * Iterates over jobs until `break`, `close()` or abort. Acknowledge each of them. Several iterations can run at the same time. Throws errors
+   * that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED; the next iteration tries again.
+   */
   async *jobs({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<
     Job<K, V>,
     void,
@@ -151,9 +159,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /**
-   * Passes each job to the handler, up to `concurrency` at the same time. When the handler returns, the job is accepted, and when it throws, the attempt
-   * has failed and `onError` gets the error and the job. The handler can also acknowledge the job itself. If it returns after `job.signal`
-   * was aborted, it may have stopped early, so the job is not accepted. Resolves after an abort or `close()`, once running handlers have finished.
+   * Passes each job to the handler, up to `concurrency` at the same time. When the handler returns, the job is accepted, and when it throws, the
+   * attempt has failed and `onError` gets the error and the job. The handler can also acknowledge the job itself. If it returns after
+   * `job.signal` was aborted, it may have stopped early, so the job is not accepted. Resolves after an abort or `close()`, once running handlers
+   * have finished. Rejects with INVALID_REQUEST for invalid options, and with the errors of `jobs`.
    */
   async run(handler: JobHandler<K, V>, options: QueueRunOptions = {}): Promise<void> {
     const run = runJobs({
@@ -201,6 +210,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     return this.#closing;
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

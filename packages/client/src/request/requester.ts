@@ -41,6 +41,13 @@ const TIMEOUT_MS = 30_000;
 /** Requests have timed out long before. */
 const RETENTION_MS = 3_600_000;
 
+/**
+ * Sends requests as records and waits for their replies, which workers send with `Consumer.reply` or `QueueConsumer.reply`.
+ *
+ * @example
+ * await using requester = new Requester({ brokers: ['localhost:9290'], replyDeserializer: stringDeserializer });
+ * const reply = await requester.request({ topic: 'quotes', value: 'tea' }, { timeoutMs: 5000 });
+ */
 export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
   readonly #options: RequesterOptions<K, V, R>;
   readonly #clock: Clock;
@@ -72,8 +79,8 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
 
   /**
    * Writes the record and resolves with the first reply. Rejects with REQUEST_TIMED_OUT if there is none in time. Workers of share groups with
-   * `share.expiration.enable` do not get the request after that. Rejects with the cause if replies cannot be read, for example without permission or
-   * because their topic was deleted. The next request tries again.
+   * `share.expiration.enable` do not get the request after that. Rejects with the cause if replies cannot be read, for example without permission
+   * or because their topic was deleted. The next request tries again. Also rejects with the errors of `Producer.send`.
    */
   async request(
     record: ProducerRecord<K, V>,
@@ -97,12 +104,13 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     });
   }
 
-  /** Rejects the requests that still wait, and closes the connections. Idempotent. */
+  /** Rejects waiting and later requests with NETWORK_EXCEPTION, and closes the connections. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -23,6 +23,14 @@ export type OutcomeCallback = (
   transaction: UndecidedTransaction,
 ) => PreparedOutcome | Promise<PreparedOutcome>;
 
+/**
+ * A transaction whose records are stored, and which waits for the application to commit or abort it (KIP-939).
+ *
+ * @example
+ * const prepared = await producer.prepareTransaction((transaction) => transaction.send({ topic: 'orders', value: 'tea' }));
+ * // Store prepared.token in the transaction of the database, and commit that first.
+ * await prepared.commit();
+ */
 export class PreparedTransaction {
   /**
    * Identifies the transaction in the cluster, also after a restart. Store it in the transaction of the database, whose commit then decides
@@ -44,7 +52,10 @@ export class PreparedTransaction {
     return this.#end(true, options);
   }
 
-  /** Call this only if the database has rolled back. Not after an error that leaves this open, such as a lost connection. */
+  /**
+   * Aborts the transaction. Call this only if the database has rolled back, not after an error that leaves its outcome unknown, such as a lost
+   * connection. Rejects with `PreparedTransactionEnded` if the transaction was committed in the meantime. After REQUEST_TIMED_OUT, call it again.
+   */
   abort(): Promise<void> {
     return this.#end(false, {});
   }

@@ -20,7 +20,12 @@ const fencedOutcomes: Readonly<Record<FencedOutcome, string>> = {
   unknown: 'It is unknown whether its last transaction was committed or aborted. ',
 };
 
-/** Another producer has replaced this one, which must be closed. */
+/**
+ * Another producer has replaced this one, which must be closed.
+ *
+ * @example
+ * if (error instanceof ProducerFenced) await producer.close();
+ */
 export class ProducerFenced extends TidemarkError {
   constructor(transactionalId: string, cause: TidemarkError, outcome: FencedOutcome) {
     const text = `another producer uses transactional.id "${transactionalId}" and has replaced this one, or an operator has aborted its transaction. ${fencedOutcomes[outcome]}Close this producer, and give each running producer its own transactional.id`;
@@ -42,6 +47,10 @@ export function abortedError(cause: TidemarkError | undefined): TidemarkError {
 /**
  * The coordinator has not confirmed a commit or abort. With REQUEST_TIMED_OUT, the next call finds out how the transaction has ended. With
  * INVALID_PRODUCER_ID_MAPPING, only its records show it.
+ *
+ * @example
+ * // After commitTransaction() has failed:
+ * if (error instanceof TransactionOutcomeUnknown && error.error === 'REQUEST_TIMED_OUT') await producer.commitTransaction();
  */
 export class TransactionOutcomeUnknown extends TidemarkError {}
 
@@ -64,7 +73,12 @@ export function forgottenError(cause: TidemarkError): TransactionOutcomeUnknown 
   return new TransactionOutcomeUnknown(cause.error, text, { cause });
 }
 
-/** The application's decision about a prepared transaction came too late: it had already ended. */
+/**
+ * The application's decision about a prepared transaction came too late: it had already ended.
+ *
+ * @example
+ * if (error instanceof PreparedTransactionEnded) console.error('compare the topic with the database:', error.message);
+ */
 export class PreparedTransactionEnded extends TidemarkError {
   constructor(token: string, commit: boolean, cause: TidemarkError) {
     const isOpposite = cause.error === 'INVALID_TXN_STATE';
@@ -77,7 +91,16 @@ export class PreparedTransactionEnded extends TidemarkError {
   }
 }
 
-/** The transaction is committed, but readers with `read_committed` cannot see all of its records yet. */
+/**
+ * The transaction is committed, but readers with `read_committed` cannot see all of its records yet.
+ *
+ * @example
+ * try {
+ *   await producer.commitTransaction({ waitUntilVisible: true });
+ * } catch (error) {
+ *   if (!(error instanceof TransactionNotVisible)) throw error;
+ * }
+ */
 export class TransactionNotVisible extends TidemarkError {
   constructor(partitions: readonly string[], timeoutMs: number) {
     const more = partitions.length > 5 ? ` and ${partitions.length - 5} more partitions` : '';

@@ -22,6 +22,16 @@ export interface TransactionOwner<K, V> {
   ): Promise<void>;
 }
 
+/**
+ * An open transaction, as passed to the callback of `Producer.transaction`. Its methods reject with INVALID_TXN_STATE after the callback has
+ * finished.
+ *
+ * @example
+ * await producer.transaction(async (transaction) => {
+ *   await transaction.send({ topic: 'invoices', value: 'invoice 7' });
+ *   await transaction.sendOffsets(consumer);
+ * });
+ */
 export class Transaction<K, V> {
   readonly #owner: TransactionOwner<K, V>;
   #hasEnded = false;
@@ -30,7 +40,10 @@ export class Transaction<K, V> {
     this.#owner = owner;
   }
 
-  /** Sends a record. There is no need to await it: the transaction is committed only after all of its records are stored. */
+  /**
+   * Sends a record. There is no need to await it: the transaction is committed only after all of its records are stored. Rejects like
+   * `Producer.send`, and with TRANSACTION_ABORTABLE if another record has failed.
+   */
   send(record: ProducerRecord<K, V>): Promise<Receipt> {
     return this.#hasEnded ? late() : this.#owner.send(record);
   }
