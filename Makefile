@@ -14,6 +14,7 @@ build: node_modules/.package-lock.json
 
 generate: node_modules/.package-lock.json
 	node tools/build/sync-layers.js
+	node tools/build/sync-requests.js
 	node packages/grpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/config
 	node packages/config/generate-config-docs.js
@@ -27,6 +28,7 @@ check-format:
 
 check-build:
 	node tools/build/sync-layers.js --check
+	node tools/build/sync-requests.js --check
 	$(BIN)/buf lint proto
 	node packages/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors

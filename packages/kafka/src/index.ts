@@ -1,4 +1,4 @@
-export * as kafkaApis from './messages/index.ts';
+export * as kafkaApis from './generated/apis.ts';
 export type { ByteStream, OutgoingMessage } from './server/byte-stream.ts';
 export { Frames } from './server/frames.ts';
 export { KafkaServer, type KafkaServerOptions, type KafkaService } from './server/kafka-server.ts';

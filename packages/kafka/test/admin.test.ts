@@ -4,7 +4,7 @@ import type { BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import { scramKeysOf } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import * as apis from '../src/messages/index.ts';
+import * as apis from '../src/generated/apis.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 

@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { errorTable } from '@tidemark/core';
 import type { TestBroker } from '../../broker/test/harness.ts';
-import * as apis from '../src/messages/index.ts';
+import * as apis from '../src/generated/apis.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 const TOPIC = 2;

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { SeededPrng } from '../../raft/test/seeded-prng.ts';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import { Frames } from '../src/server/frames.ts';
 import { requestHeader, requestHeaderVersion } from '../src/wire/header.ts';
 import { WireError, WireReader } from '../src/wire/reader.ts';

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type FetchPartitionOutput } from '@tidemark/messages';
-import type { fetch } from '../src/messages/index.ts';
+import type { fetch } from '../src/generated/apis.ts';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import type { KafkaCall } from '../src/server/handler.ts';

@@ -10,7 +10,7 @@ import {
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
 import { handlers } from '../src/requests/index.ts';
-import type { offsetFetch } from '../src/messages/offset-fetch.ts';
+import type { offsetFetch } from '../src/requests/groups/offset-fetch.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { WireReader } from '../src/wire/reader.ts';
 import { WireWriter } from '../src/wire/writer.ts';

@@ -7,7 +7,7 @@ import { errorTable } from '@tidemark/core';
 import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
 import { adminService, clusterService } from '@tidemark/grpc';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { askAt, isLoading, KafkaMember } from './kafka-member.ts';

@@ -2,7 +2,7 @@
 
 import { errorName, type PartitionIndex } from '@tidemark/core';
 import { decodeAssignment, encodeAssignment, encodeSubscription } from '@tidemark/group';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import type { Api, RequestOf, ResponseOf } from '../src/wire/api.ts';
 import type { KafkaClient } from './kafka-client.ts';
 

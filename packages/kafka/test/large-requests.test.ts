@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
-import * as apis from '../src/messages/index.ts';
+import * as apis from '../src/generated/apis.ts';
 import { itemLimit } from '../src/server/item-limit.ts';
 import { WireReader } from '../src/wire/reader.ts';
 import { WireWriter } from '../src/wire/writer.ts';

@@ -11,7 +11,7 @@ import {
   metadata,
   offsetForLeaderEpoch,
   produce,
-} from '../src/messages/index.ts';
+} from '../src/generated/apis.ts';
 import { RawClient } from './raw-client.ts';
 
 const LISTENERS = 'CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0,HTTP://127.0.0.1:0';

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import { WireError, WireReader } from '../src/wire/reader.ts';
 import type { MessageSchema } from '../src/wire/schema.ts';
 import { WireWriter } from '../src/wire/writer.ts';

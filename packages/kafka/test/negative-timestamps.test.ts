@@ -5,7 +5,7 @@ import { errorTable } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import { BatchBuilder, crc32c } from '@tidemark/record';
 import { TestBroker } from '../../broker/test/harness.ts';
-import { produce } from '../src/messages/index.ts';
+import { produce } from '../src/generated/apis.ts';
 import { RawClient } from './raw-client.ts';
 
 const MOON_LANDING = Date.UTC(1969, 6, 20);

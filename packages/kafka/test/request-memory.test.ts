@@ -5,7 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { BufferPool } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import { apiVersions, produce } from '../src/messages/index.ts';
+import { apiVersions, produce } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
 import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';

@@ -11,7 +11,7 @@ import { clusterService } from '@tidemark/grpc';
 import { temporaryFolder } from '../../broker/test/harness.ts';
 import { Issuer } from '../../broker/test/issuer.ts';
 import { SecuredBroker } from '../../broker/test/security-harness.ts';
-import { fetch, metadata, saslAuthenticate, saslHandshake } from '../src/messages/index.ts';
+import { fetch, metadata, saslAuthenticate, saslHandshake } from '../src/generated/apis.ts';
 import { framed, RawClient } from './raw-client.ts';
 
 const inAMinute = (): number => Math.floor(Date.now() / 1000) + 60;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
-import { apiVersions, fetch } from '../src/messages/index.ts';
+import { apiVersions, fetch } from '../src/generated/apis.ts';
 import {
   requestHeader,
   requestHeaderVersion,

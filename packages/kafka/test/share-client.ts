@@ -1,7 +1,7 @@
 // A member of a share group that speaks the Kafka protocol.
 
 import { errorName } from '@tidemark/core';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import type { KafkaClient } from './kafka-client.ts';
 

@@ -5,7 +5,7 @@ import type { ShareMembers } from '@tidemark/coordinators';
 import { encodeUtf8, errorName, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { BatchBuilder, batchLastOffset, batchBaseOffset } from '@tidemark/record';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import { incrementalAlterConfigs } from '../src/messages/index.ts';
+import { incrementalAlterConfigs } from '../src/generated/apis.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { recordsOf, ShareClient, textOf } from './share-client.ts';
 import { TransactionalProducer } from './transactional-producer.ts';

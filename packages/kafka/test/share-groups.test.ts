@@ -5,7 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import { clusterService } from '@tidemark/grpc';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { isLoading } from './kafka-member.ts';

@@ -2,7 +2,7 @@
 
 import { errorName } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { isLoading } from './kafka-member.ts';
 

@@ -5,7 +5,7 @@ import { Producer, ProducerFenced } from '@tidemark/client';
 import { errorName, errorTable } from '@tidemark/core';
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
-import * as messages from '../src/messages/index.ts';
+import * as messages from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
 import type { KafkaCall } from '../src/server/handler.ts';
 import type { ResponseOf } from '../src/wire/api.ts';

@@ -11,7 +11,7 @@ import {
   produce,
   saslAuthenticate,
   saslHandshake,
-} from '../../../packages/kafka/src/messages/index.ts';
+} from '../../../packages/kafka/src/generated/apis.ts';
 import { encoded, framed } from '../../../packages/kafka/test/raw-client.ts';
 import { MIB, running, tcp, type Target, type Timed } from './target.ts';
 

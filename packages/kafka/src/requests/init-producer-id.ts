@@ -3,9 +3,29 @@
 import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
-import { initProducerId } from '../messages/init-producer-id.ts';
 import { errorCode, serve } from '../server/handler.ts';
 import { transactionError } from './transactions/transaction-errors.ts';
+import { api } from '../wire/api.ts';
+import { int16, int32, int64, string } from '../wire/schema.ts';
+
+export const initProducerId = api({
+  key: 22,
+  name: 'InitProducerId',
+  versions: [0, 5],
+  flexibleSince: 2,
+  request: {
+    transactionalId: string.nullable(),
+    transactionTimeoutMs: int32,
+    producerId: int64.or(-1).since(3),
+    producerEpoch: int16.or(-1).since(3),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    producerId: int64.or(-1),
+    producerEpoch: int16,
+  },
+});
 
 const { COORDINATOR_LOAD_IN_PROGRESS } = errorTable;
 

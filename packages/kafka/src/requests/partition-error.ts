@@ -1,27 +1,42 @@
-// `api` rejects a partition that cannot exist as invalid, for example one with a negative index. For Kafka it is unknown like any other, and
-// that is the error which its clients handle.
+// Errors of partitions in Kafka's responses. `api` rejects a partition that cannot exist as invalid, for example one with a negative index.
+// For Kafka it is unknown like any other, and that is the error which its clients handle.
 
 import { errorTable, isTopicName } from '@tidemark/core';
+import { byTopic, errorCode } from '../server/handler.ts';
 
 const { INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION } = errorTable;
 
-interface ErrorCode {
+interface ItemError {
   readonly code?: number;
+  readonly message?: string;
 }
 
 interface PartitionResult {
   readonly topic?: string;
   readonly topicId?: string;
   readonly partition?: number;
-  readonly error?: ErrorCode | null | undefined;
+  readonly error?: ItemError | null | undefined;
 }
 
 /** The error of a partition as Kafka reports it. `isById`: the request names topics by ID. */
 export function partitionError(
   { topic = '', topicId = '', partition = 0, error }: PartitionResult,
   isById = false,
-): ErrorCode | null | undefined {
+): ItemError | null | undefined {
   if (error?.code !== INVALID_REQUEST.code && error?.code !== INVALID_TOPIC_EXCEPTION.code) return error;
   if (isById && topicId === '') return UNKNOWN_TOPIC_ID;
   return partition < 0 || (!isById && !isTopicName(topic)) ? UNKNOWN_TOPIC_OR_PARTITION : error;
 }
+
+export const errorOf = (error: ItemError | null | undefined) => ({
+  errorCode: errorCode(error),
+  errorMessage: error?.message ?? null,
+});
+
+/** Groups the results by topic. */
+export const partitionErrors = (results: readonly PartitionResult[]) =>
+  byTopic(
+    results,
+    ({ topic = '' }) => topic,
+    ({ partition = 0, error }) => ({ partition, ...errorOf(error) }),
+  );

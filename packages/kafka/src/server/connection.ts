@@ -12,11 +12,10 @@ import {
   type WireError as ErrorDetail,
 } from '@tidemark/messages';
 import { LENGTH_BYTES, type Received, type ReceiveMemory } from '@tidemark/net';
-import { apiVersions } from '../messages/api-versions.ts';
-import { fetch } from '../messages/fetch.ts';
-import { metadata } from '../messages/metadata.ts';
-import { produce } from '../messages/produce.ts';
-import { produceRequest, produceResponse } from '../requests/produce.ts';
+import { apiVersions } from '../requests/api-versions.ts';
+import { fetch } from '../requests/fetch.ts';
+import { metadata } from '../requests/metadata.ts';
+import { produce, produceRequest, produceResponse } from '../requests/produce.ts';
 import type { RequestOf } from '../wire/api.ts';
 import {
   requestHeader,

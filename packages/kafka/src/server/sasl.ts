@@ -2,9 +2,6 @@
 // client must authenticate again on the same connection (KIP-368).
 
 import { TidemarkError } from '@tidemark/core';
-import { apiVersions } from '../messages/api-versions.ts';
-import { saslAuthenticate } from '../messages/sasl-authenticate.ts';
-import { saslHandshake } from '../messages/sasl-handshake.ts';
 import type { FrameLimit } from './frames.ts';
 
 /** An authenticated client. */
@@ -34,7 +31,11 @@ export interface SaslMechanisms {
   start(mechanism: string, host: string): SaslExchange;
 }
 
-const BEFORE: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.key, saslAuthenticate.key]);
+const SASL_HANDSHAKE = 17;
+const API_VERSIONS = 18;
+const SASL_AUTHENTICATE = 36;
+/** The keys of the APIs that need no authentication. */
+const BEFORE: ReadonlySet<number> = new Set([SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE]);
 
 export class SaslSession {
   readonly mechanisms: SaslMechanisms;

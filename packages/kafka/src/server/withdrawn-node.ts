@@ -4,17 +4,17 @@
 // Members of groups get NOT_COORDINATOR. After a closed connection, kafkajs keeps its coordinator until its retries are used up. It then joins
 // as a new member, and the group waits until the session of the former one has expired.
 
-import { apiVersions } from '../messages/api-versions.ts';
-import { consumerGroupHeartbeat } from '../messages/consumer-group-heartbeat.ts';
-import { heartbeat } from '../messages/heartbeat.ts';
-import { joinGroup } from '../messages/join-group.ts';
-import { leaveGroup } from '../messages/leave-group.ts';
-import { offsetCommit } from '../messages/offset-commit.ts';
-import { offsetFetch } from '../messages/offset-fetch.ts';
-import { saslAuthenticate } from '../messages/sasl-authenticate.ts';
-import { saslHandshake } from '../messages/sasl-handshake.ts';
-import { shareGroupHeartbeat } from '../messages/share-group-heartbeat.ts';
-import { syncGroup } from '../messages/sync-group.ts';
+import { apiVersions } from '../requests/api-versions.ts';
+import { consumerGroupHeartbeat } from '../requests/groups/consumer-group-heartbeat.ts';
+import { heartbeat } from '../requests/groups/heartbeat.ts';
+import { joinGroup } from '../requests/groups/join-group.ts';
+import { leaveGroup } from '../requests/groups/leave-group.ts';
+import { offsetCommit } from '../requests/groups/offset-commit.ts';
+import { offsetFetch } from '../requests/groups/offset-fetch.ts';
+import { saslAuthenticate } from '../requests/security/sasl-authenticate.ts';
+import { saslHandshake } from '../requests/security/sasl-handshake.ts';
+import { shareGroupHeartbeat } from '../requests/groups/share-group-heartbeat.ts';
+import { syncGroup } from '../requests/groups/sync-group.ts';
 
 const HANDSHAKE = [apiVersions, saslHandshake, saslAuthenticate];
 const OF_MEMBERS = [

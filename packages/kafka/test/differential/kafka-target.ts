@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { spawnKafka } from '@tidemark/bench';
 import { freePorts } from '@tidemark/launcher';
-import { apiVersions, describeQuorum } from '../../src/messages/index.ts';
+import { apiVersions, describeQuorum } from '../../src/generated/apis.ts';
 import { runSequences, type Connection } from './runner.ts';
 import type { Exchange, Sequence } from './sequence.ts';
 import { CLUSTER_ID, commonSettings, GUEST_PASSWORD } from './settings.ts';

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import * as messages from '../../src/messages/index.ts';
+import * as messages from '../../src/generated/apis.ts';
 import { Frames } from '../../src/server/frames.ts';
 import { responseHeader, responseHeaderVersion } from '../../src/wire/header.ts';
 import { WireReader } from '../../src/wire/reader.ts';

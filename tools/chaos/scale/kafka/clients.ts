@@ -10,7 +10,7 @@ import {
   joinGroup,
   metadata,
   syncGroup,
-} from '../../../../packages/kafka/src/messages/index.ts';
+} from '../../../../packages/kafka/src/generated/apis.ts';
 import { assignmentOf, isLoading, subscriptionTo } from '../../../../packages/kafka/test/kafka-member.ts';
 import { RawClient } from '../../../../packages/kafka/test/raw-client.ts';
 

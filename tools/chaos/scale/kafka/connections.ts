@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Admin } from '@tidemark/client';
 import { batchOf } from '../../../../packages/broker/test/harness.ts';
-import { listGroups, produce } from '../../../../packages/kafka/src/messages/index.ts';
+import { listGroups, produce } from '../../../../packages/kafka/src/generated/apis.ts';
 import { RawClient } from '../../../../packages/kafka/test/raw-client.ts';
 import { startServer } from '../../../../test/integration/start-server.ts';
 import { PARTITIONS, TOPIC, type Done, type Order } from './clients.ts';

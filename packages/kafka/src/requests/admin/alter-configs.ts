@@ -1,9 +1,33 @@
 // AlterConfigs, which replaces all overrides of a resource. Deprecated in Kafka in favor of IncrementalAlterConfigs, but still in use.
 
 import { requests } from '@tidemark/api';
-import { alterConfigs } from '../../messages/alter-configs.ts';
 import { serve } from '../../server/handler.ts';
 import { configResource, resourceResult } from './config-resources.ts';
+import { api } from '../../wire/api.ts';
+import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const alterConfigs = api({
+  key: 33,
+  name: 'AlterConfigs',
+  versions: [0, 2],
+  flexibleSince: 2,
+  request: {
+    resources: array(
+      struct({
+        resourceType: int8,
+        resourceName: string,
+        configs: array(struct({ name: string, value: string.nullable() })),
+      }),
+    ),
+    validateOnly: boolean,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    responses: array(
+      struct({ errorCode: int16, errorMessage: string.nullable(), resourceType: int8, resourceName: string }),
+    ),
+  },
+});
 
 export const alterConfigsHandler = serve(alterConfigs, {
   async handle({ run }, { resources, validateOnly }) {

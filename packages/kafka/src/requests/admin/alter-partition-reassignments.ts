@@ -2,11 +2,43 @@
 
 import { requests } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
-import { alterPartitionReassignments } from '../../messages/alter-partition-reassignments.ts';
 import { serve } from '../../server/handler.ts';
-import { errorOf, partitionErrors } from './partition-errors.ts';
+import { checkItems } from '../checked-items.ts';
+import { errorOf, partitionErrors } from '../partition-error.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
-import { checkItems } from './checked-items.ts';
+import { api } from '../../wire/api.ts';
+import { array, boolean, int16, int32, string, struct } from '../../wire/schema.ts';
+
+export const alterPartitionReassignments = api({
+  key: 45,
+  name: 'AlterPartitionReassignments',
+  versions: [0, 1],
+  flexibleSince: 0,
+  request: {
+    timeoutMs: int32,
+    allowReplicationFactorChange: boolean.or(true).since(1),
+    topics: array(
+      struct({
+        name: string,
+        partitions: array(struct({ partitionIndex: int32, replicas: array(int32).nullable() })),
+      }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    allowReplicationFactorChange: boolean.or(true).since(1),
+    errorCode: int16,
+    errorMessage: string.nullable(),
+    responses: array(
+      struct({
+        name: string,
+        partitions: array(
+          struct({ partitionIndex: int32, errorCode: int16, errorMessage: string.nullable() }),
+        ),
+      }),
+    ),
+  },
+});
 
 /** Null cancels a reassignment. `api` uses an empty list for that, so Kafka's empty list, which is an error, must not get there. */
 function brokersOf(topic: string, partition: number, replicas: readonly number[] | null): number[] {

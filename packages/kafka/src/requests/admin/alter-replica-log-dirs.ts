@@ -4,10 +4,29 @@
 import { type BrokerContext, type RequestDefinition, requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import type { DescribeLogDirsRequestOutput, DescribeLogDirsResponse } from '@tidemark/messages';
-import { alterReplicaLogDirs } from '../../messages/alter-replica-log-dirs.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+export const alterReplicaLogDirs = api({
+  key: 34,
+  name: 'AlterReplicaLogDirs',
+  versions: [1, 2],
+  flexibleSince: 2,
+  request: {
+    dirs: array(struct({ path: string, topics: array(struct({ name: string, partitions: array(int32) })) })),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    results: array(
+      struct({
+        topicName: string,
+        partitions: array(struct({ partitionIndex: int32, errorCode: int16 })),
+      }),
+    ),
+  },
+});
 
 const logDirs: RequestDefinition<BrokerContext, DescribeLogDirsRequestOutput, DescribeLogDirsResponse> = {
   ...requests.describeLogDirs,

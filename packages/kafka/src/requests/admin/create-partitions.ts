@@ -1,9 +1,32 @@
 // CreatePartitions.
 
 import { requests } from '@tidemark/api';
-import { createPartitions } from '../../messages/create-partitions.ts';
 import { serve } from '../../server/handler.ts';
 import { mutationError } from './mutation-error.ts';
+import { api } from '../../wire/api.ts';
+import { array, boolean, int16, int32, string, struct } from '../../wire/schema.ts';
+
+export const createPartitions = api({
+  key: 37,
+  name: 'CreatePartitions',
+  versions: [0, 3],
+  flexibleSince: 2,
+  request: {
+    topics: array(
+      struct({
+        name: string,
+        count: int32,
+        assignments: array(struct({ brokerIds: array(int32) })).nullable(),
+      }),
+    ),
+    timeoutMs: int32,
+    validateOnly: boolean,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    results: array(struct({ name: string, errorCode: int16, errorMessage: string.nullable().or(null) })),
+  },
+});
 
 export const createPartitionsHandler = serve(createPartitions, {
   async handle({ context, run, version }, { topics, timeoutMs, validateOnly }) {

@@ -2,10 +2,33 @@
 
 import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
-import { deleteRecords } from '../../messages/delete-records.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { partitionError } from '../partition-error.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+export const deleteRecords = api({
+  key: 21,
+  name: 'DeleteRecords',
+  versions: [0, 2],
+  flexibleSince: 2,
+  request: {
+    topics: array(
+      struct({ name: string, partitions: array(struct({ partitionIndex: int32, offset: int64 })) }),
+    ),
+    timeoutMs: int32,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    topics: array(
+      struct({
+        name: string,
+        partitions: array(struct({ partitionIndex: int32, lowWatermark: int64, errorCode: int16 })),
+      }),
+    ),
+  },
+});
 
 export const deleteRecordsHandler = serve(deleteRecords, {
   async handle({ run }, { topics, timeoutMs }) {

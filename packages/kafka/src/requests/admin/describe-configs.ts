@@ -1,7 +1,6 @@
 // DescribeConfigs.
 
 import { requests } from '@tidemark/api';
-import { describeConfigs } from '../../messages/describe-configs.ts';
 import { serve } from '../../server/handler.ts';
 import {
   BROKER_LOGGER,
@@ -11,6 +10,45 @@ import {
   unsupported,
 } from './config-resources.ts';
 import { distinct, lastOfEach } from '../repeats.ts';
+import { api } from '../../wire/api.ts';
+import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const describeConfigs = api({
+  key: 32,
+  name: 'DescribeConfigs',
+  versions: [1, 4],
+  flexibleSince: 4,
+  request: {
+    resources: array(
+      struct({ resourceType: int8, resourceName: string, configurationKeys: array(string).nullable() }),
+    ),
+    includeSynonyms: boolean,
+    includeDocumentation: boolean.since(3),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    results: array(
+      struct({
+        errorCode: int16,
+        errorMessage: string.nullable(),
+        resourceType: int8,
+        resourceName: string,
+        configs: array(
+          struct({
+            name: string,
+            value: string.nullable(),
+            readOnly: boolean,
+            configSource: int8.or(-1),
+            isSensitive: boolean,
+            synonyms: array(struct({ name: string, value: string.nullable(), source: int8 })),
+            configType: int8.since(3),
+            documentation: string.nullable().since(3),
+          }),
+        ),
+      }),
+    ),
+  },
+});
 
 const keyOf = (resource: { resourceType: number; resourceName: string }): string =>
   `${resource.resourceType} ${resource.resourceName}`;

@@ -3,10 +3,48 @@
 import { requests } from '@tidemark/api';
 import { errorTable, TidemarkError } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
-import { describeTopicPartitions } from '../../messages/describe-topic-partitions.ts';
 import { errorCode, serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, boolean, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+export const describeTopicPartitions = api({
+  key: 75,
+  name: 'DescribeTopicPartitions',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    topics: array(struct({ name: string })),
+    responsePartitionLimit: int32,
+    cursor: struct({ topicName: string, partitionIndex: int32 }).nullable(),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    topics: array(
+      struct({
+        errorCode: int16,
+        name: string.nullable(),
+        topicId: uuid,
+        isInternal: boolean,
+        partitions: array(
+          struct({
+            errorCode: int16,
+            partitionIndex: int32,
+            leaderId: int32,
+            leaderEpoch: int32.or(-1),
+            replicaNodes: array(int32),
+            isrNodes: array(int32),
+            eligibleLeaderReplicas: array(int32).nullable().or(null),
+            lastKnownElr: array(int32).nullable().or(null),
+            offlineReplicas: array(int32),
+          }),
+        ),
+        topicAuthorizedOperations: int32.or(-2147483648),
+      }),
+    ),
+    nextCursor: struct({ topicName: string, partitionIndex: int32 }).nullable().or(null),
+  },
+});
 
 /** Partitions in one response; Kafka's default of max.request.partition.size.limit. */
 const MAX_PARTITIONS = 2000;

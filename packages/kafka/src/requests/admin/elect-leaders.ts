@@ -1,11 +1,35 @@
 // ElectLeaders (KIP-460).
 
 import { requests } from '@tidemark/api';
-import { electLeaders } from '../../messages/elect-leaders.ts';
 import { errorCode, serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
-import { partitionErrors } from './partition-errors.ts';
+import { partitionErrors } from '../partition-error.ts';
 import { distinct, partitionKey } from '../repeats.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const electLeaders = api({
+  key: 43,
+  name: 'ElectLeaders',
+  versions: [0, 2],
+  flexibleSince: 2,
+  request: {
+    electionType: int8.since(1),
+    topicPartitions: array(struct({ topic: string, partitions: array(int32) })).nullable(),
+    timeoutMs: int32,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16.since(1),
+    replicaElectionResults: array(
+      struct({
+        topic: string,
+        partitionResult: array(
+          struct({ partitionId: int32, errorCode: int16, errorMessage: string.nullable() }),
+        ),
+      }),
+    ),
+  },
+});
 
 const TYPES = ['ELECTION_TYPE_PREFERRED', 'ELECTION_TYPE_UNCLEAN'] as const;
 

@@ -3,11 +3,34 @@
 import { requests } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ConfigChangeOutput } from '@tidemark/messages';
-import { incrementalAlterConfigs } from '../../messages/incremental-alter-configs.ts';
 import { serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
+import { checkItems } from '../checked-items.ts';
 import { configResource, resourceResult } from './config-resources.ts';
-import { checkItems } from './checked-items.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const incrementalAlterConfigs = api({
+  key: 44,
+  name: 'IncrementalAlterConfigs',
+  versions: [0, 1],
+  flexibleSince: 1,
+  request: {
+    resources: array(
+      struct({
+        resourceType: int8,
+        resourceName: string,
+        configs: array(struct({ name: string, configOperation: int8, value: string.nullable() })),
+      }),
+    ),
+    validateOnly: boolean,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    responses: array(
+      struct({ errorCode: int16, errorMessage: string.nullable(), resourceType: int8, resourceName: string }),
+    ),
+  },
+});
 
 type Change = RequestOf<typeof incrementalAlterConfigs>['resources'][number]['configs'][number];
 

@@ -2,9 +2,25 @@
 // have.
 
 import { requests } from '@tidemark/api';
-import { listConfigResources } from '../../messages/list-config-resources.ts';
 import { errorCode, serve } from '../../server/handler.ts';
 import { BROKER, GROUP, TOPIC } from './config-resources.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const listConfigResources = api({
+  key: 74,
+  name: 'ListConfigResources',
+  versions: [0, 1],
+  flexibleSince: 0,
+  request: {
+    resourceTypes: array(int8).since(1),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    configResources: array(struct({ resourceName: string, resourceType: int8.or(16).since(1) })),
+  },
+});
 
 export const listConfigResourcesHandler = serve(listConfigResources, {
   async handle({ run, version, context, caller }, { resourceTypes }) {

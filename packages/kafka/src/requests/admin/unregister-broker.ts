@@ -1,9 +1,25 @@
 // UnregisterBroker (KIP-631).
 
 import { requests } from '@tidemark/api';
-import { unregisterBroker } from '../../messages/unregister-broker.ts';
 import { serve } from '../../server/handler.ts';
-import { errorOf } from './partition-errors.ts';
+import { errorOf } from '../partition-error.ts';
+import { api } from '../../wire/api.ts';
+import { int16, int32, string } from '../../wire/schema.ts';
+
+export const unregisterBroker = api({
+  key: 64,
+  name: 'UnregisterBroker',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    brokerId: int32,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable(),
+  },
+});
 
 export const unregisterBrokerHandler = serve(unregisterBroker, {
   async handle({ run }, { brokerId }) {

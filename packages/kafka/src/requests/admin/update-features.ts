@@ -3,11 +3,38 @@
 
 import { requests, type BrokerContext, type RequestDefinition } from '@tidemark/api';
 import { errorDetail, type WireError } from '@tidemark/messages';
-import { updateFeatures } from '../../messages/update-features.ts';
 import { serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
 import { featuresOf, METADATA_FEATURE } from '../features.ts';
-import { errorOf } from './partition-errors.ts';
+import { errorOf } from '../partition-error.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const updateFeatures = api({
+  key: 57,
+  name: 'UpdateFeatures',
+  versions: [0, 2],
+  flexibleSince: 0,
+  request: {
+    timeoutMs: int32,
+    featureUpdates: array(
+      struct({
+        feature: string,
+        maxVersionLevel: int16,
+        allowDowngrade: boolean.until(0),
+        upgradeType: int8.or(1).since(1),
+      }),
+    ),
+    validateOnly: boolean.since(1),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable(),
+    results: array(struct({ feature: string, errorCode: int16, errorMessage: string.nullable() }))
+      .or([])
+      .until(1),
+  },
+});
 
 type Update = RequestOf<typeof updateFeatures>['featureUpdates'][number];
 type Result = { readonly feature: string; readonly error: WireError | undefined };

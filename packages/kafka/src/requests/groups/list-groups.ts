@@ -1,8 +1,32 @@
 // ListGroups.
 
 import { requests } from '@tidemark/api';
-import { listGroups } from '../../messages/list-groups.ts';
 import { errorCode, serve } from '../../server/handler.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+export const listGroups = api({
+  key: 16,
+  name: 'ListGroups',
+  versions: [0, 5],
+  flexibleSince: 3,
+  request: {
+    statesFilter: array(string).since(4),
+    typesFilter: array(string).since(5),
+  },
+  response: {
+    throttleTimeMs: int32.or(0).since(1),
+    errorCode: int16,
+    groups: array(
+      struct({
+        groupId: string,
+        protocolType: string,
+        groupState: string.since(4),
+        groupType: string.since(5),
+      }),
+    ),
+  },
+});
 
 /** Filters ignore case and surrounding spaces. Clients may send states and types of group protocols that this broker does not have. */
 const passes = (filter: readonly string[], value: string): boolean =>

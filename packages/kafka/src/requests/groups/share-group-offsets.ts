@@ -2,12 +2,102 @@
 
 import { requests } from '@tidemark/api';
 import type { ShareGroupOffset, WireError } from '@tidemark/messages';
-import { alterShareGroupOffsets } from '../../messages/alter-share-group-offsets.ts';
-import { deleteShareGroupOffsets } from '../../messages/delete-share-group-offsets.ts';
-import { describeShareGroupOffsets } from '../../messages/describe-share-group-offsets.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import type { RequestOf } from '../../wire/api.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, int16, int32, int64, string, struct, uuid } from '../../wire/schema.ts';
+
+export const alterShareGroupOffsets = api({
+  key: 91,
+  name: 'AlterShareGroupOffsets',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    groupId: string,
+    topics: array(
+      struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, startOffset: int64 })) }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable().or(null),
+    responses: array(
+      struct({
+        topicName: string,
+        topicId: uuid,
+        partitions: array(
+          struct({ partitionIndex: int32, errorCode: int16, errorMessage: string.nullable().or(null) }),
+        ),
+      }),
+    ),
+  },
+});
+
+export const deleteShareGroupOffsets = api({
+  key: 92,
+  name: 'DeleteShareGroupOffsets',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    groupId: string,
+    topics: array(struct({ topicName: string })),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable().or(null),
+    responses: array(
+      struct({
+        topicName: string,
+        topicId: uuid,
+        errorCode: int16,
+        errorMessage: string.nullable().or(null),
+      }),
+    ),
+  },
+});
+
+export const describeShareGroupOffsets = api({
+  key: 90,
+  name: 'DescribeShareGroupOffsets',
+  versions: [0, 1],
+  flexibleSince: 0,
+  request: {
+    groups: array(
+      struct({
+        groupId: string,
+        topics: array(struct({ topicName: string, partitions: array(int32) })).nullable(),
+      }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    groups: array(
+      struct({
+        groupId: string,
+        topics: array(
+          struct({
+            topicName: string,
+            topicId: uuid,
+            partitions: array(
+              struct({
+                partitionIndex: int32,
+                startOffset: int64,
+                leaderEpoch: int32,
+                lag: int64.or(-1).since(1),
+                errorCode: int16,
+                errorMessage: string.nullable().or(null),
+              }),
+            ),
+          }),
+        ),
+        errorCode: int16,
+        errorMessage: string.nullable().or(null),
+      }),
+    ),
+  },
+});
 
 type DescribedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number];
 

@@ -1,11 +1,60 @@
 // ShareAcknowledge. The last request of a session also releases the records that the member still holds.
 
 import { errorTable } from '@tidemark/core';
-import { shareAcknowledge } from '../../messages/share-acknowledge.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { leaderEndpoints } from '../leaders.ts';
 import { acknowledge, acknowledgedIn, leaderOf, memberOf } from './acknowledgements.ts';
 import { partitionError } from '../partition-error.ts';
+import { api } from '../../wire/api.ts';
+import { array, boolean, int16, int32, int64, int8, string, struct, uuid } from '../../wire/schema.ts';
+
+export const shareAcknowledge = api({
+  key: 79,
+  name: 'ShareAcknowledge',
+  versions: [1, 2],
+  flexibleSince: 1,
+  request: {
+    groupId: string.nullable(),
+    memberId: string.nullable(),
+    shareSessionEpoch: int32,
+    isRenewAck: boolean.since(2),
+    topics: array(
+      struct({
+        topicId: uuid,
+        partitions: array(
+          struct({
+            partitionIndex: int32,
+            acknowledgementBatches: array(
+              struct({ firstOffset: int64, lastOffset: int64, acknowledgeTypes: array(int8) }),
+            ),
+          }),
+        ),
+      }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable().or(null),
+    acquisitionLockTimeoutMs: int32.since(2),
+    responses: array(
+      struct({
+        topicId: uuid,
+        partitions: array(
+          struct({
+            partitionIndex: int32,
+            errorCode: int16,
+            errorMessage: string.nullable().or(null),
+            currentLeader: struct({ leaderId: int32, leaderEpoch: int32 }),
+          }),
+        ),
+      }),
+    ),
+    nodeEndpoints: array(
+      struct({ nodeId: int32, host: string, port: int32, rack: string.nullable().or(null) }),
+    ),
+  },
+});
 
 const NOTHING = { errorCode: 0, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
 

@@ -1,9 +1,27 @@
 // AddOffsetsToTxn.
 
 import { requests } from '@tidemark/api';
-import { addOffsetsToTxn } from '../../messages/add-offsets-to-txn.ts';
 import { serve } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
+import { api } from '../../wire/api.ts';
+import { int16, int32, int64, string } from '../../wire/schema.ts';
+
+export const addOffsetsToTxn = api({
+  key: 25,
+  name: 'AddOffsetsToTxn',
+  versions: [0, 4],
+  flexibleSince: 3,
+  request: {
+    transactionalId: string,
+    producerId: int64,
+    producerEpoch: int16,
+    groupId: string,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+  },
+});
 
 export const addOffsetsToTxnHandler = serve(addOffsetsToTxn, {
   async handle({ run, version }, request) {

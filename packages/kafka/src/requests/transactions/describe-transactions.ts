@@ -1,9 +1,35 @@
 // DescribeTransactions.
 
 import { requests } from '@tidemark/api';
-import { describeTransactions } from '../../messages/describe-transactions.ts';
 import { kafkaState } from './list-transactions.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+export const describeTransactions = api({
+  key: 65,
+  name: 'DescribeTransactions',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    transactionalIds: array(string),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    transactionStates: array(
+      struct({
+        errorCode: int16,
+        transactionalId: string,
+        transactionState: string,
+        transactionTimeoutMs: int32,
+        transactionStartTimeMs: int64,
+        producerId: int64,
+        producerEpoch: int16,
+        topics: array(struct({ topic: string, partitions: array(int32) })),
+      }),
+    ),
+  },
+});
 
 const UNKNOWN = {
   transactionState: '',

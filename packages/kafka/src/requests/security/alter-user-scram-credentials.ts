@@ -1,0 +1,56 @@
+// AlterUserScramCredentials (KIP-554). Clients send the salted password, from which the stored keys are computed.
+
+import { requests } from '@tidemark/api';
+import { isScramMechanism } from '@tidemark/core';
+import { scramVerifierOf } from '@tidemark/net';
+import { serve } from '../../server/handler.ts';
+import { errorOf } from '../partition-error.ts';
+import { mechanismOf } from './scram-mechanisms.ts';
+import { api } from '../../wire/api.ts';
+import { array, bytes, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const alterUserScramCredentials = api({
+  key: 51,
+  name: 'AlterUserScramCredentials',
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: {
+    deletions: array(struct({ name: string, mechanism: int8 })),
+    upsertions: array(
+      struct({ name: string, mechanism: int8, iterations: int32, salt: bytes, saltedPassword: bytes }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    results: array(struct({ user: string, errorCode: int16, errorMessage: string.nullable() })),
+  },
+});
+
+const NO_KEYS = { storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) };
+
+export const alterUserScramCredentialsHandler = serve(alterUserScramCredentials, {
+  async handle({ run }, { deletions, upsertions }) {
+    const { results = [] } = await run(requests.alterScramCredentials, {
+      upsertions: upsertions.map(({ name, mechanism: code, iterations, salt, saltedPassword }) => {
+        const mechanism = mechanismOf(code);
+        const keys = isScramMechanism(mechanism) ? scramVerifierOf(mechanism, saltedPassword) : NO_KEYS;
+        return { user: name, mechanism, iterations, salt: Uint8Array.from(salt), ...keys };
+      }),
+      deletions: deletions.map(({ name, mechanism }) => ({ user: name, mechanism: mechanismOf(mechanism) })),
+      rotations: [],
+      discardPrevious: [],
+    });
+    // Kafka has one result for each user, whatever the number of mechanisms.
+    const users = new Map<string, ReturnType<typeof errorOf>>();
+    for (const { user = '', error } of results) {
+      if (error != null || !users.has(user)) users.set(user, errorOf(error));
+    }
+    return { results: [...users].map(([user, error]) => ({ user, ...error })) };
+  },
+  refuse: ({ deletions, upsertions }, error) => ({
+    results: [...new Set([...deletions, ...upsertions].map(({ name }) => name))].map((user) => ({
+      user,
+      ...errorOf(error),
+    })),
+  }),
+});

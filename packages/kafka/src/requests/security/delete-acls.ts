@@ -1,0 +1,84 @@
+// DeleteAcls.
+
+import { requests } from '@tidemark/api';
+import { errorName, TidemarkError } from '@tidemark/core';
+import type { AclOutput } from '@tidemark/messages';
+import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
+import { errorOf } from '../partition-error.ts';
+import { aclCodes, aclSelectionOf, type AclSelection } from './acl-codes.ts';
+import { requireAuthorizer } from './require-authorizer.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const deleteAcls = api({
+  key: 31,
+  name: 'DeleteAcls',
+  versions: [1, 3],
+  flexibleSince: 2,
+  request: {
+    filters: array(
+      struct({
+        resourceTypeFilter: int8,
+        resourceNameFilter: string.nullable(),
+        patternTypeFilter: int8,
+        principalFilter: string.nullable(),
+        hostFilter: string.nullable(),
+        operation: int8,
+        permissionType: int8,
+      }),
+    ),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    filterResults: array(
+      struct({
+        errorCode: int16,
+        errorMessage: string.nullable(),
+        matchingAcls: array(
+          struct({
+            errorCode: int16,
+            errorMessage: string.nullable(),
+            resourceType: int8,
+            resourceName: string,
+            patternType: int8.or(3),
+            principal: string,
+            host: string,
+            operation: int8,
+            permissionType: int8,
+          }),
+        ),
+      }),
+    ),
+  },
+});
+
+/** The filters of `api` that delete the selected ACLs. */
+async function filtersFor(run: KafkaCall['run'], { filter, isMeant }: AclSelection): Promise<AclOutput[]> {
+  if (isMeant === undefined) return [filter];
+  const { error, acls = [] } = await run(requests.describeAcls, { filter });
+  if (error != null) throw new TidemarkError(errorName(errorCode(error)), error.message);
+  return acls.filter(isMeant).map((acl) => ({ ...filter, ...acl }));
+}
+
+export const deleteAclsHandler = serve(deleteAcls, {
+  async handle({ run, context }, { filters }) {
+    requireAuthorizer(context);
+    const expanded: AclOutput[][] = [];
+    for (const wire of filters) expanded.push(await filtersFor(run, aclSelectionOf(wire)));
+    const { results = [] } = await run(requests.deleteAcls, { filters: expanded.flat() });
+    let next = 0;
+    return {
+      filterResults: expanded.map(({ length }) => {
+        const own = results.slice(next, (next += length));
+        const acls = own.flatMap(({ deleted = [] }) => deleted);
+        return {
+          ...errorOf(own.find(({ error }) => error != null)?.error),
+          matchingAcls: acls.map((acl) => ({ ...errorOf(undefined), ...aclCodes(acl) })),
+        };
+      }),
+    };
+  },
+  refuse: ({ filters }, error) => ({
+    filterResults: filters.map(() => ({ ...errorOf(error), matchingAcls: [] })),
+  }),
+});

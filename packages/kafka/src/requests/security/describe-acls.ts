@@ -1,0 +1,61 @@
+// DescribeAcls.
+
+import { requests } from '@tidemark/api';
+import { byTopic, serve } from '../../server/handler.ts';
+import { errorOf } from '../partition-error.ts';
+import { aclCodes, aclSelectionOf } from './acl-codes.ts';
+import { requireAuthorizer } from './require-authorizer.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const describeAcls = api({
+  key: 29,
+  name: 'DescribeAcls',
+  versions: [1, 3],
+  flexibleSince: 2,
+  request: {
+    resourceTypeFilter: int8,
+    resourceNameFilter: string.nullable(),
+    patternTypeFilter: int8,
+    principalFilter: string.nullable(),
+    hostFilter: string.nullable(),
+    operation: int8,
+    permissionType: int8,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable(),
+    resources: array(
+      struct({
+        resourceType: int8,
+        resourceName: string,
+        patternType: int8.or(3),
+        acls: array(struct({ principal: string, host: string, operation: int8, permissionType: int8 })),
+      }),
+    ),
+  },
+});
+
+export const describeAclsHandler = serve(describeAcls, {
+  async handle({ run, context }, request) {
+    requireAuthorizer(context);
+    const { filter, isMeant = () => true } = aclSelectionOf(request);
+    const { error, acls = [] } = await run(requests.describeAcls, { filter });
+    const resources = byTopic(
+      acls.filter(isMeant).map(aclCodes),
+      ({ resourceType, resourceName, patternType }) => `${resourceType} ${patternType} ${resourceName}`,
+      ({ principal, host, operation, permissionType }) => ({ principal, host, operation, permissionType }),
+    );
+    return {
+      ...errorOf(error),
+      resources: resources.map(({ first, partitions }) => ({
+        resourceType: first.resourceType,
+        resourceName: first.resourceName,
+        patternType: first.patternType,
+        acls: partitions,
+      })),
+    };
+  },
+  refuse: (_request, error) => ({ ...errorOf(error), resources: [] }),
+});

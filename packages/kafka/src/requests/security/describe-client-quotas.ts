@@ -1,0 +1,89 @@
+// DescribeClientQuotas (KIP-546).
+
+import { requests } from '@tidemark/api';
+import { TidemarkError } from '@tidemark/core';
+import type { QuotaEntity } from '@tidemark/messages';
+import { serve } from '../../server/handler.ts';
+import { errorOf } from '../partition-error.ts';
+import { componentsOf, fieldOf } from './quota-entities.ts';
+import { api, type RequestOf } from '../../wire/api.ts';
+import { array, boolean, float64, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+export const describeClientQuotas = api({
+  key: 48,
+  name: 'DescribeClientQuotas',
+  versions: [0, 1],
+  flexibleSince: 1,
+  request: {
+    components: array(struct({ entityType: string, matchType: int8, match: string.nullable() })),
+    strict: boolean,
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable(),
+    entries: array(
+      struct({
+        entity: array(struct({ entityType: string, entityName: string.nullable() })),
+        values: array(struct({ key: string, value: float64 })),
+      }),
+    ).nullable(),
+  },
+});
+
+type Filter = RequestOf<typeof describeClientQuotas>['components'][number];
+
+const EXACT = 0;
+const DEFAULT = 1;
+const ANY = 2;
+
+/** Throws if no quota could match the filter. */
+function checkFilter(components: readonly Filter[]): void {
+  const types = components.map(({ entityType }) => entityType);
+  const unknown = types.find((type) => type !== '' && fieldOf(type) === undefined);
+  if (unknown !== undefined) {
+    throw new TidemarkError('UNSUPPORTED_VERSION', `there are no quotas for ${JSON.stringify(unknown)}`);
+  }
+  const problem = types.includes('')
+    ? 'the filter has an empty entity type'
+    : new Set(types).size < types.length
+      ? 'the filter has an entity type twice'
+      : types.includes('ip') && types.length > 1
+        ? 'Invalid entity filter component combination: ip cannot be combined with user or client-id'
+        : undefined;
+  if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', problem);
+  for (const { entityType, matchType, match } of components) {
+    if (match === null ? matchType === DEFAULT || matchType === ANY : matchType === EXACT) continue;
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `the filter for ${entityType} has match type ${matchType}: use 0 with a name, or 1 (default) or 2 (any) without one`,
+    );
+  }
+}
+
+function fits({ entityType, matchType, match }: Filter, entity: QuotaEntity): boolean {
+  const name = entity[fieldOf(entityType)!];
+  if (matchType === EXACT) return name === match;
+  return matchType === DEFAULT ? name === '' : name !== undefined;
+}
+
+export const describeClientQuotasHandler = serve(describeClientQuotas, {
+  async handle({ run }, { components, strict }) {
+    checkFilter(components);
+    const { error, quotas = [] } = await run(requests.describeClientQuotas, {});
+    const found = quotas.filter(
+      ({ entity }) =>
+        components.every((filter) => fits(filter, entity ?? {})) &&
+        // Strict: the entity has no other types than those of the filter.
+        (!strict || componentsOf(entity ?? {}).length === components.length),
+    );
+    return {
+      ...errorOf(error),
+      entries: found.map(({ entity, values = [] }) => ({
+        entity: componentsOf(entity ?? {}),
+        values: values.map(({ name = '', value = 0 }) => ({ key: name, value: Number(value) })),
+      })),
+    };
+  },
+  refuse: (_request, error) => ({ ...errorOf(error), entries: null }),
+});

@@ -1,0 +1,34 @@
+// SaslHandshake: selects the mechanism. The client then sends its messages in SaslAuthenticate requests, or bare after version 0.
+
+import { errorTable } from '@tidemark/core';
+import { errorCode, serve } from '../../server/handler.ts';
+import { api } from '../../wire/api.ts';
+import { array, int16, string } from '../../wire/schema.ts';
+
+export const saslHandshake = api({
+  key: 17,
+  name: 'SaslHandshake',
+  versions: [0, 1],
+  flexibleSince: Infinity,
+  request: {
+    mechanism: string,
+  },
+  response: {
+    errorCode: int16,
+    mechanisms: array(string),
+  },
+});
+
+export const saslHandshakeHandler = serve(saslHandshake, {
+  handle({ sasl, version }, { mechanism }) {
+    // The client expects SASL, but the listener does not ask for it.
+    if (sasl === undefined) return { errorCode: errorTable.ILLEGAL_SASL_STATE.code, mechanisms: [] };
+    const { enabled } = sasl.mechanisms;
+    if (!enabled.includes(mechanism)) {
+      return { errorCode: errorTable.UNSUPPORTED_SASL_MECHANISM.code, mechanisms: enabled };
+    }
+    sasl.start(mechanism, version === 0);
+    return { errorCode: 0, mechanisms: enabled };
+  },
+  refuse: (_request, error) => ({ errorCode: errorCode(error), mechanisms: [] }),
+});
