@@ -1,5 +1,6 @@
 // Whole nodes with default settings on simulated ports. Bits flip in the segments of a partition while they run.
 
+import { type GroupId, NO_GENERATION, NO_MEMBER_ID } from '@tidemark/group';
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import type { NodeId, Offset, PartitionIndex, TopicName } from '@tidemark/core';
@@ -77,6 +78,21 @@ class Cluster {
     await this.clock.settle(this.#nodes.get(id)!.close(noClients));
   }
 
+  /** The node restarts with what a power failure at this moment leaves on its disk. */
+  async losePower(id: number, seed: number): Promise<void> {
+    const { disk, store } = this.#storage.get(id)!;
+    const ports = { clock: this.clock };
+    const prng = new SimPrng(seed);
+    const left = { disk: disk.fork('reordered', prng, ports), store: store.fork('nothing', prng, ports) };
+    await this.stop(id);
+    this.#storage.set(id, left);
+    await this.clock.settle(this.open(id));
+  }
+
+  broker(id: number) {
+    return this.#nodes.get(id)!.broker!;
+  }
+
   get metadata(): OpenNode['metadata'] {
     return this.#nodes.get(4)!.metadata;
   }
@@ -103,10 +119,18 @@ class Cluster {
     return [...this.#storage.get(id)!.disk.contents().keys()].some((path) => path.includes('-stray/'));
   }
 
-  async flip(id: number, offset: number): Promise<void> {
-    const position = (offset + 1) * BATCH_BYTES - 2;
-    const file = await this.clock.settle(this.#storage.get(id)!.disk.open(SEGMENT, 'write'));
-    await this.clock.settle(file.write([Uint8Array.of(this.segment(id)[position]! ^ 1)], position));
+  flip(id: number, offset: number): Promise<void> {
+    return this.flipByte(id, SEGMENT, (offset + 1) * BATCH_BYTES - 2);
+  }
+
+  /** A negative position counts from the end of the file. */
+  async flipByte(id: number, path: string, position: number): Promise<void> {
+    const { disk } = this.#storage.get(id)!;
+    const bytes = disk.contents().get(path)!;
+    const file = await this.clock.settle(disk.open(path, 'write'));
+    await this.clock.settle(
+      file.write([Uint8Array.of(bytes.at(position)! ^ 1)], (bytes.length + position) % bytes.length),
+    );
     await this.clock.settle(file.close());
   }
 
@@ -265,6 +289,64 @@ describe('a replica with a damaged batch', () => {
     await cluster.stop(1);
     await cluster.clock.settle(cluster.open(1));
     await cluster.expectRepaired(1);
+  });
+
+  for (const afterMs of [0, 2, 5, 10, 20]) {
+    it(`is repaired after a power failure ${afterMs} ms into the copy`, async () => {
+      const cluster = await Cluster.start([1, 2, 3], 'controlled.shutdown.enable=false');
+      await cluster.flip(1, 5);
+      await cluster.read(5);
+      await cluster.until(() => cluster.isSetAside(1));
+      await cluster.clock.advance(afterMs);
+      await cluster.losePower(1, afterMs);
+      await cluster.expectRepaired(1);
+    });
+  }
+
+  it('is repaired in the compacted partition of a coordinator, which keeps its offsets', async () => {
+    const settings =
+      'offsets.topic.num.partitions=1\nlog.roll.ms=2000\nlog.cleaner.backoff.ms=1000\nlog.flush.offset.checkpoint.interval.ms=1000';
+    const cluster = await Cluster.start([1, 2, 3], settings);
+    const { clock } = cluster;
+    const topic = '__consumer_offsets' as TopicName;
+    const image = () => cluster.metadata.image.topicByName(topic)!.partitions[0]!;
+    const groups = () => cluster.broker(image().leader).groups;
+    const groupId = 'g' as GroupId;
+    await clock.settle(cluster.broker(1).offsetsTopic.ensure(1_000));
+    await clock.advance(1_000);
+    for (let offset = 1; offset <= 10; offset++) {
+      const { answer } = groups().ask<'commitOffsets'>({
+        type: 'commitOffsets',
+        groupId,
+        memberId: NO_MEMBER_ID,
+        instanceId: undefined,
+        generation: NO_GENERATION,
+        offsets: [
+          {
+            topic: TOPIC,
+            topicId: cluster.replica(1).topicId,
+            partition,
+            offset,
+            leaderEpoch: -1,
+            metadata: '',
+          },
+        ],
+      });
+      expect(await clock.settle(answer)).to.include({ ok: true });
+    }
+    const damaged = image().leader;
+    const log = () => cluster.broker(damaged).replicas.partition(topic, partition)!.log;
+    await cluster.until(() => log().firstDirtyOffset >= 10);
+    await cluster.flipByte(damaged, `${topic}-0/${'0'.repeat(20)}.log`, -2);
+    expect(await clock.settle(log().verify())).to.include({ error: 'CORRUPT_MESSAGE' });
+    await clock.advance(20_000);
+    expect(cluster.isSetAside(damaged)).to.equal(true);
+    expect(image().isr).to.have.members([1, 2, 3]);
+    while (image().leader !== damaged) await cluster.stop(image().leader);
+    await clock.advance(2_000);
+    expect(groups().fetchOffsets(groupId, undefined)).to.nested.include({
+      'offsets[0].committed.offset': 10,
+    });
   });
 
   it('is only logged below metadata.version 2, and repaired after the upgrade', async () => {
