@@ -29,9 +29,9 @@ import { closedLog, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
 import type { LogDamage, LogState } from './log-state.ts';
 import { Mutex } from './mutex.ts';
+import { LogProducers } from './producer/log-producers.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
-import { encodeProducerSnapshot, readProducerSnapshot } from './producer/producer-snapshot.ts';
-import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer/producer-state.ts';
+import { readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
 import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
 import type { TimestampedOffset } from './read/record-time.ts';
@@ -56,11 +56,9 @@ export interface PartitionLogOptions {
 export interface LogStart {
   /** The first appended batch may begin as low as this offset if it contains the log start offset. */
   readonly firstBatchOffset?: Offset;
-  /** From `producersAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
+  /** From `LogProducers.snapshotAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
   readonly producers?: Uint8Array | undefined;
 }
-
-const MAX_PRODUCERS_AT_START = 1_000;
 
 export class PartitionLog {
   readonly name: string;
@@ -82,6 +80,7 @@ export class PartitionLog {
   readonly #compaction: LogCompaction;
   /** Finds the parts of the log that a search must read. */
   readonly search: LogSearch;
+  readonly producers: LogProducers;
   readonly #maintenance = new Mutex();
   readonly #listeners = new Set<(endOffset: Offset) => void>();
   readonly #writtenListeners = new Set<(endOffset: Offset) => void>();
@@ -133,6 +132,7 @@ export class PartitionLog {
       isClosed: (): boolean => this.#admission.isClosed || this.#admission.isTruncating,
       exclusively: <T>(work: () => Promise<T>): Promise<T> => this.#maintain(work),
     };
+    this.producers = new LogProducers(state);
     this.search = new LogSearch(context, state, host);
     this.#compaction = new LogCompaction(context, state, {
       ...host,
@@ -292,6 +292,11 @@ export class PartitionLog {
     return first >= highWatermark ? highWatermark : (Math.max(first, logStartOffset) as Offset);
   }
 
+  /** The producer with the oldest open transaction; undefined if no transaction is open. */
+  get oldestTransaction(): ProducerEntry | undefined {
+    return this.#state.producers.oldestOpen;
+  }
+
   /**
    * The aborted transactions with records below `upTo` and a marker at or above `from`. Their first offset can be below `from`. Rejects with
    * KAFKA_STORAGE_ERROR or CORRUPT_MESSAGE.
@@ -333,52 +338,6 @@ export class PartitionLog {
     return this.#state.epochs.entries;
   }
 
-  /** The idempotent producers that are known, least recently active first, and then those with an open transaction. */
-  get producers(): readonly ProducerEntry[] {
-    const all = [...this.#state.producers.entries()];
-    return all.filter(({ producerId }) => producerId !== SCHEDULED_PRODUCER_ID);
-  }
-
-  /**
-   * The first offset from `offset` on at which there may be a batch of scheduled records. Undefined if there is none. See `isScheduledBatch` of
-   * `record`.
-   */
-  scheduledFrom(offset: Offset): Offset | undefined {
-    return this.#state.producers.scheduledFrom(offset) as Offset | undefined;
-  }
-
-  /**
-   * The epochs and sequences of the producers of deleted records, for a replica that starts at the log start offset. In the format of a
-   * snapshot, with at most 1,000 producers (143 KB). Undefined if there are none.
-   */
-  producersAtStart(): Uint8Array | undefined {
-    const { producers, logStartOffset, nextOffset } = this.#state;
-    const snapshot = producers.sequencesAt(logStartOffset, MAX_PRODUCERS_AT_START, nextOffset);
-    return snapshot.entries.length === 0 ? undefined : encodeProducerSnapshot(snapshot);
-  }
-
-  /** The producer with the oldest open transaction; undefined if no transaction is open. */
-  get oldestTransaction(): ProducerEntry | undefined {
-    return this.#state.producers.oldestOpen;
-  }
-
-  producer(producerId: ProducerId): ProducerEntry | undefined {
-    return this.#state.producers.entry(producerId);
-  }
-
-  /**
-   * Whether a producer without state may have written to this log: its state has expired or was evicted, or this replica has never seen its
-   * batches. Otherwise its first batch must have sequence 0.
-   */
-  mayHaveForgotten(producerId: ProducerId): boolean {
-    return this.#state.producers.forgottenAt(this.nextOffset).has(producerId);
-  }
-
-  /** Called by a new leader: no producer with an ID from `nextProducerId` on has written to this log yet. */
-  boundForgottenProducers(nextProducerId: ProducerId): void {
-    this.#state.producers.forgottenAt(this.nextOffset).bound(nextProducerId);
-  }
-
   /**
    * Producers below `endProducerId` may continue their sequences from a deleted topic of the same name. A new log stores them as forgotten.
    * Call this before the first append.
@@ -389,22 +348,6 @@ export class PartitionLog {
       this.#state.producers.forgottenAt(0).add(0, endProducerId - 1);
       await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
     });
-  }
-
-  /** Whether the log has this batch of an idempotent producer already. */
-  isDuplicate(batch: AppendBatch): boolean {
-    const checked = this.#state.producers.check(batch);
-    return checked.ok ? checked.duplicateOf !== undefined : checked.error === 'DUPLICATE_SEQUENCE_NUMBER';
-  }
-
-  /** Whether `append` would begin a transaction with this batch. False for repeated and invalid batches. */
-  beginsTransaction(batch: AppendBatch): boolean {
-    return this.#state.producers.begins(batch);
-  }
-
-  /** Returns the error with which the leader must reject a marker: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED. */
-  checkMarker(marker: ProducerMarker): Failure | undefined {
-    return this.#state.producers.checkMarker(marker);
   }
 
   /** Starts a new leader's epoch at the log end, before its first append. */

@@ -71,7 +71,7 @@ async function viewOf(log: PartitionLog): Promise<unknown> {
     newest: await log.maxTimestamp(),
     epochs: log.leaderEpochs,
     producers: [1, 2]
-      .map((id) => log.producer(id as ProducerId))
+      .map((id) => log.producers.get(id as ProducerId))
       .map((each) => [each?.epoch, each?.currentTxnFirstOffset]),
     hidden: await hiddenRecords(log),
   };

@@ -8,7 +8,7 @@ import { encodeProducerSnapshot } from '../src/producer/producer-snapshot.ts';
 import { append, at, batchOf, NAME, openFolder, openLog } from './story.ts';
 
 const forgottenOf = (log: PartitionLog, ...ids: number[]): number[] =>
-  ids.filter((id) => log.mayHaveForgotten(id as ProducerId));
+  ids.filter((id) => log.producers.mayHaveForgotten(id as ProducerId));
 const write = (log: PartitionLog, producerId: number): unknown =>
   append(log, batchOf({ producerId, producerEpoch: 0, baseSequence: 0 }));
 
@@ -39,7 +39,7 @@ describe('the forgotten producers of a log', () => {
     await recovered.deleteRecordsBefore(at(4));
     const other = await openFolder();
     const copy = await openLog(other);
-    await copy.truncateFullyAndStartAt(at(4), { producers: recovered.producersAtStart() });
+    await copy.truncateFullyAndStartAt(at(4), { producers: recovered.producers.snapshotAtStart() });
     expect(forgottenOf(copy, 1, 2, 3, 4, 8)).deep.equal([1, 3]);
     await Promise.all([crashed.folder.close(), other.folder.close()]);
   });
@@ -57,8 +57,8 @@ describe('the forgotten producers of a log', () => {
       const again = await openFolder(world.disk);
       const log = await openLog(again);
       expect(forgottenOf(log, 0, 999, 1_000)).deep.equal([0, 999, 1_000]);
-      log.boundForgottenProducers(1_000 as ProducerId);
-      log.boundForgottenProducers(2_000 as ProducerId);
+      log.producers.boundForgotten(1_000 as ProducerId);
+      log.producers.boundForgotten(2_000 as ProducerId);
       expect(forgottenOf(log, 0, 999, 1_000)).deep.equal([0, 999]);
       await again.folder.close();
     });
@@ -75,7 +75,7 @@ describe('the forgotten producers of a log', () => {
     await file.close();
     const again = await openFolder(world.disk);
     const log = await openLog(again, defaultLogConfig);
-    expect([log.producers.length, forgottenOf(log, 1)]).deep.equal([0, [1]]);
+    expect([log.producers.all.length, forgottenOf(log, 1)]).deep.equal([0, [1]]);
     await again.folder.close();
   });
 });

@@ -299,9 +299,9 @@ describe('a replica that starts after deleted records', () => {
     send(leader, 0, { producerId: 8 });
     send(leader, 1, { producerId: 8, records: 2 });
     await leader.flush();
-    expect(leader.producersAtStart()).to.equal(undefined);
+    expect(leader.producers.snapshotAtStart()).to.equal(undefined);
     await leader.deleteRecordsBefore(at(logStartOffset));
-    const start = { firstBatchOffset: at(firstBatchOffset), producers: leader.producersAtStart() };
+    const start = { firstBatchOffset: at(firstBatchOffset), producers: leader.producers.snapshotAtStart() };
     await leaderWorld.folder.close();
     const world = await openFolder();
     const log = await openLog(world);
@@ -327,7 +327,9 @@ describe('a replica that starts after deleted records', () => {
   async function copyOf(leader: PartitionLog): Promise<{ world: World; log: PartitionLog }> {
     const world = await openFolder();
     const log = await openLog(world);
-    await log.truncateFullyAndStartAt(leader.logStartOffset, { producers: leader.producersAtStart() });
+    await log.truncateFullyAndStartAt(leader.logStartOffset, {
+      producers: leader.producers.snapshotAtStart(),
+    });
     return { world, log };
   }
 
@@ -355,7 +357,7 @@ describe('a replica that starts after deleted records', () => {
     await leader.flush();
     await leader.deleteRecordsBefore(at(1_001));
     const { world, log } = await copyOf(leader);
-    expect(log.producers).to.have.length(1_000);
+    expect(log.producers.all).to.have.length(1_000);
     expect(outcome(send(log, 2))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
   });

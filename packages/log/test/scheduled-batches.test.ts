@@ -26,18 +26,19 @@ describe('batches with scheduled records', () => {
     const world = await openFolder();
     const log = await openLog(world, smallSegments);
     const plain = (): AppendResult => append(log, batchOf({ valueBytes: 300 }));
-    expect(log.scheduledFrom(at(0))).to.equal(undefined);
+    expect(log.producers.scheduledFrom(at(0))).to.equal(undefined);
     // Without a producer ID, as from producers with enable.idempotence=false.
     const scheduled = (): AppendResult => append(log, batchOf({ isControl: true }));
     for (const add of [plain, scheduled, plain, plain, scheduled, plain]) add();
     await log.flush();
-    const found = (in_: PartitionLog): unknown => [0, 2, 5].map((offset) => in_.scheduledFrom(at(offset)));
+    const found = (in_: PartitionLog): unknown =>
+      [0, 2, 5].map((offset) => in_.producers.scheduledFrom(at(offset)));
     expect(found(log)).to.deep.equal([1, 4, undefined]);
     await world.folder.close();
     const again = await openFolder(world.disk);
     const reopened = await openLog(again, smallSegments);
     expect(found(reopened)).to.deep.equal([1, 4, undefined]);
-    expect([...reopened.producers]).to.deep.equal([]);
+    expect(reopened.producers.all).to.deep.equal([]);
     await reopened.truncateTo(at(4));
     expect(found(reopened)).to.deep.equal([1, undefined, undefined]);
     await again.folder.close();
@@ -51,7 +52,7 @@ describe('batches with scheduled records', () => {
       append(log, batchOf({ isControl: true }));
       await log.flush();
     }
-    expect([0, 3, 16, 18].map((offset) => log.scheduledFrom(at(offset)))).to.deep.equal([
+    expect([0, 3, 16, 18].map((offset) => log.producers.scheduledFrom(at(offset)))).to.deep.equal([
       0,
       3,
       17,

@@ -113,7 +113,7 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     const world = await openFolder();
     const log = await openLog(world);
     const check = (producerEpoch: number, coordinatorEpoch: number, isStrict = true): string | undefined =>
-      log.checkMarker({ producerId: 1, producerEpoch, coordinatorEpoch, isStrict })?.error;
+      log.producers.checkMarker({ producerId: 1, producerEpoch, coordinatorEpoch, isStrict })?.error;
     expect(check(5, 0), 'never seen here').to.equal(undefined);
     const producer = new Transactor(log, 1);
     producer.epoch = 1;
@@ -164,7 +164,7 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     await world.clock.advance(2 * defaultLogConfig.producerIdExpirationMs);
     await log.runRetention(0, log.logStartOffset);
     expect(stableOffset(log)).to.equal(0);
-    expect([...log.producers].map(({ producerId }) => producerId)).to.deep.equal([1]);
+    expect([...log.producers.all].map(({ producerId }) => producerId)).to.deep.equal([1]);
     new Transactor(log, 2).write('b');
     expect(outcome(new Transactor(log, 3).write('c'))).to.equal('THROTTLING_QUOTA_EXCEEDED');
     await world.folder.close();
@@ -190,7 +190,7 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     }
     expect(stableOffset(log)).to.equal(0);
     expect(await abortedIn(log)).to.deep.equal([]);
-    const open = [...log.producers].map(({ producerId, epoch }) => `${producerId}@${epoch}`);
+    const open = [...log.producers.all].map(({ producerId, epoch }) => `${producerId}@${epoch}`);
     expect(open).to.deep.equal(['1@0']);
     mark(log, { type: 'abort', producerId: 1, producerEpoch: 1 });
     await log.flush();

@@ -9,12 +9,7 @@ export type { KeyedRecords } from './key-order.ts';
 export { DEFAULT_LEVEL, type PrioritizedRecords } from './prioritized-records.ts';
 export { GRANT_MS, RateWindow, type RateLimit } from './rate-window.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
-export {
-  SharePartition,
-  type Departure,
-  type SharePartitionSettings,
-  type SharePartitionStatus,
-} from './share-partition.ts';
+export { SharePartition, type Departure, type SharePartitionStatus } from './share-partition.ts';
 export { allBatches, type PagedState } from './state/paged-state.ts';
 export {
   deathCauses,
@@ -45,3 +40,4 @@ export {
 } from './state/share-state-shard.ts';
 export { decodePage, type StatePage } from './state/state-page.ts';
 export type { StoredStarts } from './state/stored-starts.ts';
+export type { SharePartitionSettings } from './share-partition-settings.ts';

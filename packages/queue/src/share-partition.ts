@@ -6,8 +6,13 @@
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
 import { acquire, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
+import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { Holds, type Hold } from './holds.ts';
+import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
+import { JobStates } from './job-states.ts';
+import { LastErrors } from './last-errors.ts';
+import { describeRecord, type RecordDescription } from './record-description.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -25,11 +30,7 @@ import {
   WAITING,
   type Run,
 } from './record-states.ts';
-import { ChangedRecords } from './changed-records.ts';
-import { describeRecord, type RecordDescription } from './record-description.ts';
-import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
-import { JobStates } from './job-states.ts';
-import { LastErrors } from './last-errors.ts';
+import type { SharePartitionSettings } from './share-partition-settings.ts';
 import { allBatches, type PagedState } from './state/paged-state.ts';
 import {
   includesOffset,
@@ -38,35 +39,6 @@ import {
   type StateBatch,
   type StoredHold,
 } from './state/share-state.ts';
-
-export interface SharePartitionSettings {
-  /** `share.record.lock.duration.ms` */
-  readonly lockMs: number;
-  /** `share.renew.acknowledge.enable` */
-  readonly canRenew: boolean;
-  /** `share.delivery.count.limit`: number of deliveries, including the first one. */
-  readonly deliveryLimit: number;
-  /** `share.partition.max.record.locks`. Exceeded by less than a batch, because batches are delivered as a whole. */
-  readonly maxLocks: number;
-  /**
-   * While the stored state has more batches, no further records are read and priorities have no effect. While it has a third more, only the first
-   * 1,024 records of the window are delivered or expire.
-   */
-  readonly maxStoredBatches: number;
-  /** Maximum memory for keys, priorities and expirations. While it is used up, only records that were inspected before are delivered. */
-  readonly maxIndexBytes: number;
-  /** Maximum memory for the states of records, their delays and their dead letters. While it is used up, no further records are read. */
-  readonly maxStateBytes: number;
-  /** Whether the caller stores dead letters. Otherwise, their records are archived and counted in `droppedCount`. */
-  readonly hasDeadLetters: boolean;
-  /** How long a record waits after this number of failed deliveries, in ms. */
-  readonly retryDelayMs: (failures: number) => number;
-  /**
-   * Set if the caller has to inspect records before they are delivered. It identifies what they are inspected for: if it changes, all records
-   * that are not finished have to be inspected again.
-   */
-  readonly inspection?: string | undefined;
-}
 
 /** Numbers of records. */
 export interface SharePartitionStatus {

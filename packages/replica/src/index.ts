@@ -5,6 +5,7 @@ export * from './produce/internal-producer.ts';
 export * from './partition.ts';
 export { sizeOfBatchesAt } from './fetch/partition-read.ts';
 export * from './replica-manager.ts';
+export type * from './replica-manager-options.ts';
 export * from './replica-observer.ts';
 export * from './requests.ts';
 export * from './retention-floors.ts';

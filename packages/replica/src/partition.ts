@@ -236,7 +236,7 @@ export class Partition implements Watchable {
    * INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED.
    */
   appendMarker({ committed, transactionVersion, ...marker }: TransactionMarker): Appended | Failure {
-    const refused = this.log.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
+    const refused = this.log.producers.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
     if (refused !== undefined) return this.#withName(refused);
     const type = committed ? 'commit' : 'abort';
     const bytes = buildEndTxnBatch({ ...marker, type, timestampMs: this.#context.clock.wallMs() });

@@ -3,19 +3,10 @@
 // sets their limits.
 
 import { ByteBudget, PeriodicTask } from '@tidemark/async';
-import type { ReplicationThrottleRates } from '@tidemark/config';
-import type {
-  AlterPartitionCommand,
-  MetadataImage,
-  ReportOfflineReplicasCommand,
-  ResponseTo,
-  TopicImage,
-} from '@tidemark/controller';
+import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
-  type BrokerEpoch,
   type BrokerId,
-  type Clock,
   type Failure,
   isFailure,
   type Offset,
@@ -24,14 +15,14 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { saysDiskFull, type BatchWorker, type LogFolder } from '@tidemark/log';
-import { METADATA_TOPIC, type PeerRequests, type PeerChannel } from '@tidemark/quorum';
-import { readBatchHeader, type Codecs } from '@tidemark/record';
-import type { ReadBarrier } from './fetch/beyond-end.ts';
+import { saysDiskFull } from '@tidemark/log';
+import { METADATA_TOPIC } from '@tidemark/quorum';
+import { readBatchHeader } from '@tidemark/record';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type Fetching } from './fetch/fetch.ts';
 import { HostedPartitions, type Unopened } from './hosted-partitions.ts';
+import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
@@ -46,7 +37,7 @@ import type {
   TransactionPartitions,
 } from './produce/transactions.ts';
 import { ValidationQueue } from './produce/validation-queue.ts';
-import type { ReplicaObserver } from './replica-observer.ts';
+import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
 import { Leaderships } from './replication/leaderships.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
@@ -54,7 +45,6 @@ import { ReplicaExchange } from './replication/replica-exchange.ts';
 import { ReplicaTicker } from './replication/replica-ticker.ts';
 import { ReplicaVerifier } from './replication/replica-verifier.ts';
 import { ReplicationQuota } from './replication/replication-quota.ts';
-import type { ReplicationSettings } from './replication/replication-settings.ts';
 import type {
   DeleteRecordsOutcome,
   DeleteRecordsPartition,
@@ -68,75 +58,6 @@ import type {
   ReplicaDescription,
 } from './requests.ts';
 import { RetentionFloors } from './retention-floors.ts';
-import type { TopicSettings } from './topic-settings.ts';
-
-export interface ReplicaLimits {
-  /** `queued.max.request.bytes`: limit of produce bytes in processing, over all connections. */
-  readonly maxRequestBytes: number;
-  /** `queued.max.response.bytes`: limit of fetched bytes that are not sent yet, over all connections. */
-  readonly maxResponseBytes: number;
-  /** `fetch.max.bytes` */
-  readonly maxFetchBytes: number;
-  /** `max.inflated.batch.bytes` */
-  readonly maxInflatedBatchBytes: number;
-  readonly maxBatchesPerPartition: number;
-  /** Maximum number of waiting long polls. */
-  readonly maxWaitingFetches: number;
-  /** Maximum number of requests, and of fetches, that queue for memory. */
-  readonly maxQueuedForMemory: number;
-  readonly maxPartitionsPerStream: number;
-}
-
-export interface ReplicaIntervals {
-  /** `log.retention.check.interval.ms` */
-  readonly retentionMs: number;
-  /** `log.cleaner.backoff.ms`; Infinity if `log.cleaner.enable` is false. */
-  readonly cleanMs: number | ((image: MetadataImage) => number);
-  /** `log.flush.offset.checkpoint.interval.ms` */
-  readonly checkpointMs: number;
-  /** `replica.high.watermark.checkpoint.interval.ms` */
-  readonly highWatermarkMs: number;
-}
-
-/** Source of the metadata image, implemented by the controller side of the runtime. */
-export interface MetadataSource {
-  readonly image: MetadataImage;
-  /** Calls the listener after every change, in order. Returns an unsubscribe function. */
-  onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;
-}
-
-export interface ReplicaManagerOptions {
-  readonly self: BrokerId;
-  /** Epoch of this broker incarnation. */
-  readonly brokerEpoch: BrokerEpoch;
-  readonly clock: Clock;
-  /** Channel for replication between brokers. This class is its only receiver. */
-  readonly peers: PeerChannel;
-  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
-  readonly replication: ReplicationSettings;
-  /** Sends a command to the active controller. */
-  readonly submit: <C extends AlterPartitionCommand | ReportOfflineReplicasCommand>(
-    command: C,
-    timeoutMs: number,
-  ) => Promise<ResponseTo<C> | Failure>;
-  /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
-  readonly isIsolated: () => boolean;
-  readonly readBarrier: ReadBarrier;
-  readonly folder: LogFolder;
-  readonly metadata: MetadataSource;
-  readonly codecs: Codecs;
-  /** Without it, all batches are validated during the call of `produce`. */
-  readonly batchWorker?: BatchWorker | undefined;
-  readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
-  /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */
-  readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
-  readonly limits: ReplicaLimits;
-  readonly intervals: ReplicaIntervals;
-  /** Receives measurements. Optional. */
-  readonly observer?: ReplicaObserver | undefined;
-  /** Called when a background task failed and will continue, for the process log. */
-  readonly onError: (cause: unknown, doing: string) => void;
-}
 
 /** Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within the bounds below. */
 const TICKS_IN_LAG_TIME = 20;
@@ -162,11 +83,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
   readonly #tasks: PeriodicTask[] = [];
-  readonly #isolationListeners = new Set<() => void>();
-  /** The last result of `isIsolated`. */
-  #wasIsolated = false;
-  /** Whether `isIsolated` has returned different results since the last periodic check. */
-  #hasIsolationChanged = false;
+  readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
   #unfollow: () => void = () => undefined;
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
@@ -221,7 +138,7 @@ export class ReplicaManager implements TransactionPartitions {
       ticker: this.#ticker,
       verifier,
       quotas: this.#quotas,
-      isIsolated: () => this.isIsolated,
+      isIsolated: () => this.#isolation.sample(),
       doLeadersCheckPurges: () => this.#hosted.image.allows('purgeCheck'),
       observer: options.observer,
       onError,
@@ -235,6 +152,9 @@ export class ReplicaManager implements TransactionPartitions {
       settings: options.settings,
       formerProducersEnd: (topic) => this.#firstSequences.formerProducersEnd(topic),
       onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
+    });
+    this.#isolation.onChange(() => {
+      for (const { leading } of this.#hosted.all()) leading?.lookIsolated();
     });
     this.#offline = new OfflineReplicas({
       self,
@@ -258,7 +178,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.#joins = new TransactionJoins();
     this.#firstSequences = new FirstSequences(clock, () => this.image);
     this.#leaderships.follow({
-      began: ({ log }) => log.boundForgottenProducers(this.image.nextProducerId),
+      began: ({ log }) => log.producers.boundForgotten(this.image.nextProducerId),
       ended: () => undefined,
     });
     this.#produce = new ProducePath(
@@ -319,7 +239,10 @@ export class ReplicaManager implements TransactionPartitions {
       this.#hosted.openAgain('later');
       return Promise.resolve();
     });
-    every(ISOLATION_CHECK_MS, 'looking for the controller', () => this.#lookIsolated());
+    every(ISOLATION_CHECK_MS, 'looking for the controller', () => {
+      this.#isolation.poll();
+      return Promise.resolve();
+    });
   }
 
   /** The image that the partitions have applied. Requests are answered from it. */
@@ -405,9 +328,9 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /** The idempotent producers of a partition. Any replica can answer. */
-  producers(address: PartitionAddress): Partition['log']['producers'] | Failure {
+  producers(address: PartitionAddress): Partition['log']['producers']['all'] | Failure {
     const partition = this.#hosted.find(address);
-    return isFailure(partition) ? partition : partition.log.producers;
+    return isFailure(partition) ? partition : partition.log.producers.all;
   }
 
   deleteRecords(
@@ -420,17 +343,16 @@ export class ReplicaManager implements TransactionPartitions {
 
   /** Whether the controller has not answered this broker for a whole session timeout. The image may then be outdated. */
   get isIsolated(): boolean {
-    const isIsolated = this.#options.isIsolated();
-    // The caller may keep this result. The next check must correct it, even if the state has changed back by then.
-    if (isIsolated !== this.#wasIsolated) this.#hasIsolationChanged = true;
-    this.#wasIsolated = isIsolated;
-    return isIsolated;
+    return this.#options.isIsolated();
   }
 
   /** Calls the listener when the broker becomes isolated. Returns an unsubscribe function. */
   onIsolated(listener: () => void): () => void {
-    this.#isolationListeners.add(listener);
-    return () => this.#isolationListeners.delete(listener);
+    // The caller has seen the current state, so a change from it must be reported.
+    this.#isolation.sample();
+    return this.#isolation.onChange((isIsolated) => {
+      if (isIsolated) listener();
+    });
   }
 
   /** An open local partition. For external observers such as checkers. */
@@ -584,16 +506,6 @@ export class ReplicaManager implements TransactionPartitions {
       if (folder.savedHighWatermark(log.name) !== highWatermark) moved.set(log.name, highWatermark);
     }
     if (moved.size > 0) await folder.saveHighWatermarks(moved);
-  }
-
-  #lookIsolated(): Promise<void> {
-    const { isIsolated } = this;
-    if (this.#hasIsolationChanged) {
-      this.#hasIsolationChanged = false;
-      for (const { leading } of this.#hosted.all()) leading?.lookIsolated();
-      if (isIsolated) for (const listener of [...this.#isolationListeners]) listener();
-    }
-    return Promise.resolve();
   }
 
   /** Removes directories of partitions that were deleted or moved while this broker was down. Other directories are reported and kept. */

@@ -315,7 +315,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
         const isOwn =
           transactionOf >= 0 &&
           transactionOf === producerId &&
-          log.producer(producerId as ProducerId)?.epoch === producerEpoch;
+          log.producers.get(producerId as ProducerId)?.epoch === producerEpoch;
         const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark);
         const isDelayed = job.sourceOffset !== undefined;
         const unknown = isDelayed ? undefined : progress?.checkKnown(offset);

@@ -93,6 +93,6 @@ const copied = (bytes: Uint8Array | null): Uint8Array | null => bytes && new Uin
 
 function isUndecided({ log }: Partition, { part, from, firstOffset }: ReadBatch): boolean {
   if (!batchIsTransactional(part, from)) return false;
-  const openFrom = log.producer(batchProducerId(part, from))?.currentTxnFirstOffset ?? -1;
+  const openFrom = log.producers.get(batchProducerId(part, from))?.currentTxnFirstOffset ?? -1;
   return openFrom >= 0 && openFrom <= firstOffset;
 }

@@ -158,7 +158,9 @@ export class JobQueries {
 /** The coordinator learns of a delivery only after the log has it. The sequence of its producer tells how many of the counted records that are. */
 function undelivered({ log, highWatermark }: Partition, scheduled: CallAnswer<'count'>): number {
   const { count, producerId, producerEpoch, sequence } = scheduled;
-  const last = log.producer(producerId)?.batches.findLast(({ lastOffset }) => lastOffset < highWatermark);
+  const last = log.producers
+    .get(producerId)
+    ?.batches.findLast(({ lastOffset }) => lastOffset < highWatermark);
   if (last?.epoch !== producerEpoch) return count;
   // The signed difference of two sequences, which wrap around at 2^31.
   const delivered = ((last.lastSequence + 1 - sequence) << 1) >> 1;

@@ -5,7 +5,8 @@
 import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { sizeOf as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
-import type { Delivery, DeliveryWish, SharePartitionLeader } from './share-partition-leader.ts';
+import type { Delivery, DeliveryWish } from './share-leader-types.ts';
+import type { SharePartitionLeader } from './share-partition-leader.ts';
 
 export interface ShareFetchRequest extends DeliveryWish {
   readonly member: string;

@@ -11,7 +11,6 @@ import {
   isFailure,
   sizeOfParts,
   partitionName,
-  type Clock,
   type Failure,
   type Offset,
   type ShardTime,
@@ -23,105 +22,27 @@ import {
   type Acknowledgement,
   type AcquiredRange,
   type Departure,
-  type RecordDescription,
-  type SharePartitionId,
   type SharePartitionSettings,
   type SharePartitionStatus,
   type ShareSnapshot,
-  type StateBatch,
 } from '@tidemark/queue';
-import {
-  type PartitionWatcher,
-  type Partition,
-  type LeadingReplica,
-  type PartitionAddress,
-  bytesOf,
-  deliverableBatches,
-} from '@tidemark/replica';
-import type { DeadLetterWriter } from './dead-letter-writer.ts';
-import { DeliveryGate, type PermitSource } from './delivery-gate.ts';
+import { type PartitionWatcher, type Partition, bytesOf, deliverableBatches } from '@tidemark/replica';
+import { DeliveryGate } from './delivery-gate.ts';
 import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
 import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
-import type { RecordInspector } from './record-inspector.ts';
 import { RecordReader } from './record-reader.ts';
 import { checkRedeliverable } from './redeliverable.ts';
+import type {
+  SharePartitionLeaderOptions,
+  DeliveryWish,
+  NextRead,
+  DescribedRecord,
+  ObservedRecords,
+  RecordProgress,
+  CancelOutcome,
+  Delivery,
+} from './share-leader-types.ts';
 import { BROKER_MEMORY, withPriorities, type ShareGroupSettings } from './share-settings.ts';
-import type { ShareStates } from './share-states.ts';
-
-export interface SharePartitionLeaderOptions {
-  readonly id: SharePartitionId;
-  readonly partition: Partition;
-  readonly leading: LeadingReplica;
-  readonly clock: Clock;
-  readonly states: Pick<ShareStates, 'committed' | 'read' | 'write'>;
-  /** The current settings of the group. */
-  readonly settings: () => ShareGroupSettings;
-  readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
-  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
-  readonly permits: PermitSource;
-  /** Reads the ranges of records that must never be delivered to this group. */
-  readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
-  /** `share.coordinator.write.timeout.ms` */
-  readonly writeTimeoutMs: number;
-  /** Whether the share partitions of this broker together have used up their memory. */
-  readonly isMemoryLow: () => boolean;
-  /** Called once, when this instance cannot be used any more. */
-  readonly onEnd: () => void;
-  readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
-  readonly onFatal: (cause: unknown) => void;
-}
-
-export interface DeliveryWish {
-  readonly maxBytes: number;
-  /** See `ReadRecords`. */
-  readonly maxRecords: number;
-  readonly isExact: boolean;
-  readonly reportsStarts?: boolean;
-  readonly hasOthers?: boolean;
-  /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
-  readonly endsFormerLocks: boolean;
-  /** The member gets transaction markers, too, unless the group inspects its records. */
-  readonly withMarkers: boolean;
-}
-
-export interface NextRead {
-  readonly address: PartitionAddress;
-  readonly fetchOffset: Offset;
-  readonly isolationLevel: ShareGroupSettings['isolationLevel'];
-}
-
-/** The state of one record. */
-export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
-  readonly ok: true;
-  /** Time until the lock expires, or until the next delivery. */
-  readonly remainingMs?: number | undefined;
-  /** Of the whole partition. */
-  readonly pausedDeadLetters: PausedDeadLetters | undefined;
-}
-
-/** The current state, for counts and lists of jobs. The caller must not change it. */
-export interface ObservedRecords {
-  readonly ok: true;
-  readonly records: Pick<SharePartition, 'isInspected' | 'jobs'>;
-  readonly settings: ShareGroupSettings;
-  readonly hasPausedDeadLetters: boolean;
-}
-
-/** Tells which records a group has finished. It may learn of later changes, or not. */
-export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
-
-/** `active`: a member has locked the record. */
-export type CancelOutcome = 'cancelled' | 'active' | 'finished';
-
-/** Records for a member, with the batches that contain them. */
-export interface Delivery {
-  readonly acquired: readonly AcquiredRange[];
-  readonly parts: readonly Uint8Array[];
-  readonly sizeBytes: number;
-  /** When the records were locked, on the monotonic clock. */
-  readonly lockedAtMs: number;
-}
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;

@@ -23,13 +23,13 @@ import type { PermitSource } from './delivery-gate.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
-import {
-  SharePartitionLeader,
-  type CancelOutcome,
-  type DescribedRecord,
-  type ObservedRecords,
-  type RecordProgress,
-} from './share-partition-leader.ts';
+import type {
+  CancelOutcome,
+  DescribedRecord,
+  ObservedRecords,
+  RecordProgress,
+} from './share-leader-types.ts';
+import { SharePartitionLeader } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
 import { BROKER_MEMORY, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStates } from './share-states.ts';

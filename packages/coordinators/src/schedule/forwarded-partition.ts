@@ -91,7 +91,7 @@ export class ForwardedPartition implements PartitionWatcher {
     const endMs = this.#options.clock.monotonicMs() + timeoutMs;
     const isAccepted = (): boolean => {
       const { log, lastStableOffset } = this.#partition;
-      const next = log.scheduledFrom(Math.max(this.acceptedEnd, log.logStartOffset) as Offset);
+      const next = log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.logStartOffset) as Offset);
       // The control record of an open transaction can be below the last stable offset.
       return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
@@ -128,7 +128,7 @@ export class ForwardedPartition implements PartitionWatcher {
       while (!this.#pauses.isClosed) {
         this.#from ??= await this.#accepted();
         this.#appends.forgetBelow(this.#from ?? (0 as Offset));
-        const next = this.#from === undefined ? undefined : partition.log.scheduledFrom(this.#from);
+        const next = this.#from === undefined ? undefined : partition.log.producers.scheduledFrom(this.#from);
         if (next === undefined) {
           this.admission.caughtUp();
           return;

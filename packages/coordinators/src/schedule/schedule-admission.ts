@@ -76,7 +76,7 @@ export class ScheduleAdmission {
     // Keeps the order of a producer's requests, also of those without scheduled records.
     if (mayWait && this.#delayed.has(first.producerId)) return this.#counting;
     // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
-    if (count === 0 || this.#partition.log.isDuplicate(first)) return undefined;
+    if (count === 0 || this.#partition.log.producers.isDuplicate(first)) return undefined;
     const counted = this.#counted;
     const usage = this.#tightestUsage(owner);
     // All records since the count may belong to this owner.

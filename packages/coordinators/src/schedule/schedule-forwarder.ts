@@ -39,7 +39,7 @@ export class ScheduleForwarder implements LeadershipListener, ProducedSchedules,
   neededFrom(partition: Partition, from: Offset): number {
     if (isInternalTopic(partition.topic)) return Infinity;
     const acceptedEnd = this.#led.get(partition)?.acceptedEnd ?? 0;
-    return partition.log.scheduledFrom(Math.max(from, acceptedEnd) as Offset) ?? Infinity;
+    return partition.log.producers.scheduledFrom(Math.max(from, acceptedEnd) as Offset) ?? Infinity;
   }
 
   admit(

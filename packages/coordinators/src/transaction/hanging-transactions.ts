@@ -115,7 +115,7 @@ export class HangingTransactions {
     if (partition === undefined) return failure('NOT_LEADER_OR_FOLLOWER');
     const refused = partition.checkLeader(undefined);
     if (refused !== undefined) return refused;
-    const entry = partition.log.producer(producerId);
+    const entry = partition.log.producers.get(producerId);
     if (entry === undefined || entry.currentTxnFirstOffset < 0) return undefined;
     if (entry.epoch <= producerEpoch) return { ok: true, epoch: entry.epoch as ProducerEpoch };
     const message = `the open transaction of producer ${producerId} in ${partitionName(topic, index)} has epoch ${entry.epoch}, not ${producerEpoch}`;

@@ -9,16 +9,14 @@ import {
   failure,
   invariant,
   TidemarkError,
-  type Clock,
   type Failure,
   type LeaderEpoch,
   type NodeId,
   type Offset,
   type Term,
   type Timer,
-  type PeerEndpoint,
 } from '@tidemark/core';
-import { DISK_FULL_MESSAGE, saysDiskFull, type PartitionLog } from '@tidemark/log';
+import { DISK_FULL_MESSAGE, saysDiskFull } from '@tidemark/log';
 import {
   decodeMessage,
   encodeMessage,
@@ -28,63 +26,17 @@ import {
   type EntryRead,
   type LogPosition,
   type RaftMessage,
-  type RaftOptions,
   type RaftProposed,
   type RaftStatus,
   type Ready,
   type ReplicaKey,
-  type SnapshotPiece,
   type SnapshotRead,
   type VoterChange,
   type VoterSet,
   type VoterUpdate,
 } from '@tidemark/raft';
-import type { PeerChannel } from '../peer/peer-router.ts';
 import { entriesOf, entryBatch, entryFault } from './entry-batches.ts';
-import type { MetadataRoom } from './metadata-room.ts';
-import type { MetadataStore } from './metadata-store.ts';
-
-/** The part of a `PartitionLog` opened with `metadataLogConfig` that the quorum uses. */
-export type MetadataLog = Pick<
-  PartitionLog,
-  | 'append'
-  | 'read'
-  | 'flush'
-  | 'truncateTo'
-  | 'truncateFullyAndStartAt'
-  | 'nextOffset'
-  | 'logStartOffset'
-  | 'logEndOffset'
-  | 'sizeBytes'
-  | 'runRetention'
-  | 'checkpoint'
->;
-
-/** Receives committed entries and events of the quorum. */
-export interface QuorumListener {
-  /** Called synchronously, in offset order, once for each offset. Includes entries of Raft itself. */
-  committed(entries: readonly Entry[]): void;
-  /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */
-  install(snapshot: NonNullable<Ready['install']>): Promise<void>;
-  readSnapshot(read: SnapshotRead): Promise<SnapshotPiece | undefined>;
-  /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
-  roleChanged(): void;
-  /** Called when another voter set took effect, before any message is sent to its voters. */
-  votersChanged(): void;
-}
-
-export interface RaftQuorumOptions {
-  readonly raft: Omit<RaftOptions, 'observer'> & Pick<RaftOptions, 'observer'>;
-  readonly log: MetadataLog;
-  readonly store: MetadataStore;
-  readonly room: Pick<MetadataRoom, 'persist' | 'isFull'>;
-  readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
-  readonly clock: Clock;
-  readonly listener: QuorumListener;
-  /** Called when a replica announced its own address or that of the leader. */
-  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
-  readonly onFatal: (cause: unknown) => void;
-}
+import type { MetadataLog, RaftQuorumOptions } from './raft-quorum-options.ts';
 
 interface WaitingRead {
   readonly settle: (answer: { readonly ok: true; readonly offset: Offset } | Failure) => void;

@@ -78,11 +78,13 @@ export class FirstSequences {
   ): Failure | undefined {
     for (const batch of batches) {
       const { producerId, baseSequence } = batch;
-      if (producerId < 0 || baseSequence <= 0 || partition.log.producer(producerId) !== undefined) continue;
+      if (producerId < 0 || baseSequence <= 0 || partition.log.producers.get(producerId) !== undefined)
+        continue;
       // The log checks that the other batches of the producer follow its first one.
       if (batches.find((each) => each.producerId === producerId) !== batch) continue;
       const isForgotten =
-        partition.log.mayHaveForgotten(producerId) || producerId < this.formerProducersEnd(partition.topic);
+        partition.log.producers.mayHaveForgotten(producerId) ||
+        producerId < this.formerProducersEnd(partition.topic);
       const expected = isForgotten ? this.#awaited(address, batch) : 0;
       if (expected === undefined) continue;
       const name = partitionName(partition.topic, partition.index);
@@ -96,7 +98,7 @@ export class FirstSequences {
   rejected({ address, bytes }: ProducePartition, partition?: Partition): void {
     if (bytes.length < BATCH_HEADER_BYTES || batchMagic(bytes) !== BATCH_MAGIC) return;
     const [producerId, baseSequence] = [batchProducerId(bytes), batchBaseSequence(bytes)];
-    if (producerId < 0 || baseSequence < 0 || partition?.log.producer(producerId) !== undefined) return;
+    if (producerId < 0 || baseSequence < 0 || partition?.log.producers.get(producerId) !== undefined) return;
     const key = keyOf(address, producerId, batchProducerEpoch(bytes));
     if (baseSequence > (this.#recent(key)?.baseSequence ?? Infinity)) return;
     setNewest(this.#rejected, key, { baseSequence, atMs: this.#clock.monotonicMs() });

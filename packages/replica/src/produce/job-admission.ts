@@ -113,7 +113,8 @@ export class JobAdmission {
       });
     if (ids.size === 0) return admitted({ duplicates: [], check: () => undefined }, request.bytes);
     // The log responds to a repeated batch with its offset, unless the write of the first one fails in the meantime.
-    const check = (): Failure | undefined => (partition.log.isDuplicate(first) ? undefined : CLAIM_LOST);
+    const check = (): Failure | undefined =>
+      partition.log.producers.isDuplicate(first) ? undefined : CLAIM_LOST;
     if (check() === undefined) return admitted({ duplicates: [], check }, request.bytes);
     if (ids.size > MAX_IDS) {
       return failure(

@@ -54,7 +54,7 @@ export class TransactionJoins {
     const key = `${partition.topicId}-${partition.index} ${producerId} ${producerEpoch}`;
     const joining = this.#joining.get(key);
     if (joining !== undefined) return joining.joined;
-    if (!partition.log.beginsTransaction(first)) return undefined;
+    if (!partition.log.producers.beginsTransaction(first)) return undefined;
     const gap = producing.supportsJoin ? this.#gap(partition, first) : undefined;
     if (gap !== undefined) return gap;
     const join = { partition, producerId, producerEpoch, isOver: false };
@@ -85,7 +85,7 @@ export class TransactionJoins {
 
   /** With `supportsJoin`, each transaction has its own epoch, so even a forgotten producer starts with sequence 0. */
   #gap(partition: Partition, { producerId, baseSequence }: ValidatedBatch): Failure | undefined {
-    if (baseSequence <= 0 || partition.log.producer(producerId) !== undefined) return undefined;
+    if (baseSequence <= 0 || partition.log.producers.get(producerId) !== undefined) return undefined;
     const name = partitionName(partition.topic, partition.index);
     const message = `Producer ${producerId} begins its transaction in ${name} with sequence ${baseSequence} instead of 0: earlier records of the transaction are missing. They were rejected, or the topic was deleted and created again. Abort the transaction and repeat it.`;
     return failure('OUT_OF_ORDER_SEQUENCE_NUMBER', message);

@@ -342,7 +342,7 @@ export class FollowingReplica {
     const { log } = this.#options;
     unpoolBytes(bytes);
     const { logStartOffset } = log;
-    const start = { firstBatchOffset, producers: log.producersAtStart() };
+    const start = { firstBatchOffset, producers: log.producers.snapshotAtStart() };
     const work = (): Promise<unknown> => log.truncateFullyAndStartAt(logStartOffset, start);
     const cut = (): void => {
       this.#machine.truncated(log);

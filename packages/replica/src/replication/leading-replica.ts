@@ -198,7 +198,7 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   producersAtStart(): Uint8Array | undefined {
-    return this.#log.producersAtStart();
+    return this.#log.producers.snapshotAtStart();
   }
 
   followerAcknowledged(acknowledgement: Acknowledgement): void {

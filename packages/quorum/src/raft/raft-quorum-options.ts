@@ -1,0 +1,50 @@
+// What a `RaftQuorum` needs from its node, and the events that it reports.
+
+import type { Clock, PeerEndpoint } from '@tidemark/core';
+import type { PartitionLog } from '@tidemark/log';
+import type { Entry, RaftOptions, Ready, ReplicaKey, SnapshotPiece, SnapshotRead } from '@tidemark/raft';
+import type { PeerChannel } from '../peer/peer-router.ts';
+import type { MetadataRoom } from './metadata-room.ts';
+import type { MetadataStore } from './metadata-store.ts';
+
+/** The part of a `PartitionLog` opened with `metadataLogConfig` that the quorum uses. */
+export type MetadataLog = Pick<
+  PartitionLog,
+  | 'append'
+  | 'read'
+  | 'flush'
+  | 'truncateTo'
+  | 'truncateFullyAndStartAt'
+  | 'nextOffset'
+  | 'logStartOffset'
+  | 'logEndOffset'
+  | 'sizeBytes'
+  | 'runRetention'
+  | 'checkpoint'
+>;
+
+/** Receives committed entries and events of the quorum. */
+export interface QuorumListener {
+  /** Called synchronously, in offset order, once for each offset. Includes entries of Raft itself. */
+  committed(entries: readonly Entry[]): void;
+  /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */
+  install(snapshot: NonNullable<Ready['install']>): Promise<void>;
+  readSnapshot(read: SnapshotRead): Promise<SnapshotPiece | undefined>;
+  /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
+  roleChanged(): void;
+  /** Called when another voter set took effect, before any message is sent to its voters. */
+  votersChanged(): void;
+}
+
+export interface RaftQuorumOptions {
+  readonly raft: Omit<RaftOptions, 'observer'> & Pick<RaftOptions, 'observer'>;
+  readonly log: MetadataLog;
+  readonly store: MetadataStore;
+  readonly room: Pick<MetadataRoom, 'persist' | 'isFull'>;
+  readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
+  readonly clock: Clock;
+  readonly listener: QuorumListener;
+  /** Called when a replica announced its own address or that of the leader. */
+  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
+  readonly onFatal: (cause: unknown) => void;
+}

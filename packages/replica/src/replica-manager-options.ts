@@ -1,0 +1,85 @@
+// What a `ReplicaManager` needs from its broker, and its limits.
+
+import type { ReplicationThrottleRates } from '@tidemark/config';
+import type {
+  AlterPartitionCommand,
+  MetadataImage,
+  ReportOfflineReplicasCommand,
+  ResponseTo,
+} from '@tidemark/controller';
+import type { BrokerEpoch, BrokerId, Clock, Failure, TopicName } from '@tidemark/core';
+import type { BatchWorker, LogFolder } from '@tidemark/log';
+import type { PeerRequests, PeerChannel } from '@tidemark/quorum';
+import type { Codecs } from '@tidemark/record';
+import type { ReadBarrier } from './fetch/beyond-end.ts';
+import type { ReplicaObserver } from './replica-observer.ts';
+import type { ReplicationSettings } from './replication/replication-settings.ts';
+import type { TopicSettings } from './topic-settings.ts';
+
+export interface ReplicaLimits {
+  /** `queued.max.request.bytes`: limit of produce bytes in processing, over all connections. */
+  readonly maxRequestBytes: number;
+  /** `queued.max.response.bytes`: limit of fetched bytes that are not sent yet, over all connections. */
+  readonly maxResponseBytes: number;
+  /** `fetch.max.bytes` */
+  readonly maxFetchBytes: number;
+  /** `max.inflated.batch.bytes` */
+  readonly maxInflatedBatchBytes: number;
+  readonly maxBatchesPerPartition: number;
+  /** Maximum number of waiting long polls. */
+  readonly maxWaitingFetches: number;
+  /** Maximum number of requests, and of fetches, that queue for memory. */
+  readonly maxQueuedForMemory: number;
+  readonly maxPartitionsPerStream: number;
+}
+
+export interface ReplicaIntervals {
+  /** `log.retention.check.interval.ms` */
+  readonly retentionMs: number;
+  /** `log.cleaner.backoff.ms`; Infinity if `log.cleaner.enable` is false. */
+  readonly cleanMs: number | ((image: MetadataImage) => number);
+  /** `log.flush.offset.checkpoint.interval.ms` */
+  readonly checkpointMs: number;
+  /** `replica.high.watermark.checkpoint.interval.ms` */
+  readonly highWatermarkMs: number;
+}
+
+/** Source of the metadata image, implemented by the controller side of the runtime. */
+export interface MetadataSource {
+  readonly image: MetadataImage;
+  /** Calls the listener after every change, in order. Returns an unsubscribe function. */
+  onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;
+}
+
+export interface ReplicaManagerOptions {
+  readonly self: BrokerId;
+  /** Epoch of this broker incarnation. */
+  readonly brokerEpoch: BrokerEpoch;
+  readonly clock: Clock;
+  /** Channel for replication between brokers. This class is its only receiver. */
+  readonly peers: PeerChannel;
+  readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
+  readonly replication: ReplicationSettings;
+  /** Sends a command to the active controller. */
+  readonly submit: <C extends AlterPartitionCommand | ReportOfflineReplicasCommand>(
+    command: C,
+    timeoutMs: number,
+  ) => Promise<ResponseTo<C> | Failure>;
+  /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
+  readonly isIsolated: () => boolean;
+  readonly readBarrier: ReadBarrier;
+  readonly folder: LogFolder;
+  readonly metadata: MetadataSource;
+  readonly codecs: Codecs;
+  /** Without it, all batches are validated during the call of `produce`. */
+  readonly batchWorker?: BatchWorker | undefined;
+  readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
+  /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */
+  readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
+  readonly limits: ReplicaLimits;
+  readonly intervals: ReplicaIntervals;
+  /** Receives measurements. Optional. */
+  readonly observer?: ReplicaObserver | undefined;
+  /** Called when a background task failed and will continue, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+}
