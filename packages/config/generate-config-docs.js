@@ -75,7 +75,7 @@ Most settings have the same names, values and defaults as in Kafka. Settings tha
 The defaults of \`default.replication.factor\`, \`min.insync.replicas\`, \`flush.policy\` and \`auto.create.topics.enable\` differ,
 because Kafka's defaults can lose data. Some limits are lower, to keep memory use bounded.
 
-A node reads its settings from command-line flags (\`--name value\`), environment variables, a \`.properties\` file and the defaults,
+A node reads its settings from command-line flags (\`--set name=value\`), environment variables, a \`.properties\` file and the defaults,
 in this order of priority. To get the name of the environment variable, write the setting in capitals, replace \`.\` with \`_\`, \`_\`
 with \`__\` and \`-\` with \`___\`, and add the prefix \`TIDEMARK_\`. For passwords, you can set the same variable with the suffix \`_FILE\`
 to the path of a file that contains the value. A node does not start if a setting is unknown, out of range or in conflict with
