@@ -77,11 +77,11 @@ describe('documentation', function () {
   });
 
   it('names files and folders that exist', () => {
-    // A page may leave out the beginning of a path. `*` and NAME stand for any name.
+    // A page may leave out the beginning of a path. `*` is any name, and recipes use AREA and NAME for what is still to be written.
     const listing = paths.map((path) => `/${path}\n`).join('');
     const exists = (path: string): boolean => {
-      const end = path.replace(/^(\.\.?\/)+|\/$/g, '').replaceAll('.', '\\.');
-      return new RegExp(`/${end.replace(/\*|NAME/g, '[^/\\n]*')}\\n`).test(listing);
+      const end = path.replace(/^(\.\.?\/)+|\/(AREA|NAME)\b.*|\/$/g, '').replaceAll('.', '\\.');
+      return new RegExp(`/${end.replaceAll('*', '[^/\\n]*')}\\n`).test(listing);
     };
     const isPath = (text: string, page: string): boolean =>
       /^[\w.*][\w.*/-]+$/.test(text) &&
