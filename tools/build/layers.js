@@ -131,7 +131,18 @@ export const layers = {
   },
   client: {
     kind: 'edge',
-    imports: ['core', 'config', 'codec', 'record', 'messages', 'group', 'compression', 'net', 'grpc'],
+    imports: [
+      'core',
+      'config',
+      'codec',
+      'record',
+      'messages',
+      'group',
+      'async',
+      'compression',
+      'net',
+      'grpc',
+    ],
     libraries: ['@opentelemetry/api'],
   },
   gateway: { kind: 'edge', imports: ['core', 'messages', 'api', 'client'], libraries: [] },
@@ -163,7 +174,7 @@ export const layers = {
   launcher: { kind: 'edge', imports: [], libraries: [] },
   cli: {
     kind: 'edge',
-    imports: ['core', 'config', 'client', 'broker', 'launcher'],
+    imports: ['core', 'config', 'async', 'client', 'broker', 'launcher'],
     libraries: ['commander', 'picocolors', 'yaml'],
   },
   testing: { kind: 'edge', imports: ['launcher'], libraries: [] },

@@ -1,3 +1,6 @@
+export * from './backoff.ts';
 export * from './byte-budget.ts';
+export * from './cancellation.ts';
 export * from './periodic-task.ts';
-export { Pauses, RetryPause, retried } from './pauses.ts';
+export * from './retry.ts';
+export * from './sleeper.ts';

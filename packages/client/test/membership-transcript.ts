@@ -15,13 +15,13 @@
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { defaultGroupSettings } from '@tidemark/group';
 import { groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import { abortReason } from '../../async/src/cancellation.ts';
 import { assignedPartitions, nameOf, subscriptionsOf, without } from '../src/group/assignment.ts';
 import { CoordinatorCalls, type GroupTransport } from '../src/group/coordinator-calls.ts';
 import type { GroupEvent } from '../src/group/group-events.ts';
 import { Membership, type PartitionHolder } from '../src/group/membership.ts';
 import { Subscription, type TopicDirectory } from '../src/group/subscription.ts';
 import type { TopicPartition } from '../src/metadata/cluster-info.ts';
-import { abortReason } from '../src/pause.ts';
 import type { GroupSettings } from '../src/settings/consumer-settings.ts';
 import { FakeCoordinator } from './fake-coordinator.ts';
 import { TestClock, turn } from './test-clock.ts';

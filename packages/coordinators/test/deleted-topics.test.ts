@@ -1,6 +1,6 @@
 // Topics that are deleted while the coordinator removes the offsets of another one.
 import { expect } from 'chai';
-import { Pauses } from '../../async/src/pauses.ts';
+import { Sleeper } from '../../async/src/sleeper.ts';
 import { ManualClock, settled } from '../../async/test/manual-clock.ts';
 import { DeletedTopics } from '../src/group/deleted-topics.ts';
 
@@ -10,7 +10,7 @@ describe('a topic that is deleted while the offsets of another one are being rem
       const removed: string[] = [];
       const bugs: unknown[] = [];
       const topics = new DeletedTopics({
-        pauses: new Pauses(new ManualClock()),
+        sleeper: new Sleeper(new ManualClock()),
         retryMs: 1_000,
         isActive: () => true,
         forget: ({ name }) => {

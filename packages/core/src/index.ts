@@ -1,5 +1,4 @@
 export * from './acl-words.ts';
-export * from './backoff.ts';
 export * from './big-endian.ts';
 export * from './coordinator/deadline-queue.ts';
 export * from './internal-topics.ts';

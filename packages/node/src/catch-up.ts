@@ -4,7 +4,7 @@
 // Contract: a node waits only for what it can achieve itself, so nodes never wait for each other in a cycle. Once it has caught up, lag of
 // a replica does not change the result, or an overload would take all nodes out of service. Only fencing and `reset` start the wait again.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { NO_LEADER, type MetadataImage, type PartitionImage } from '@tidemark/controller';
 import { partitionName, type BrokerId, type Clock, type TopicId } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
@@ -40,7 +40,7 @@ const NAMED = 3;
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   readonly #unsubscribe: () => void;
   #isMetadataCurrent = true;
   /** Local replicas that were not seen in sync since the wait began. Undefined: all of them. */
@@ -49,7 +49,7 @@ export class CatchUp {
   constructor(options: CatchUpOptions) {
     const { metadata, broker, clock } = options;
     this.#options = options;
-    this.#pauses = new Pauses(clock);
+    this.#sleeper = new Sleeper(clock);
     this.#unsubscribe = metadata.onImage((image) => {
       if (broker !== undefined && !image.isActive(broker)) this.#awaited = undefined;
     });
@@ -90,16 +90,16 @@ export class CatchUp {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
     this.#unsubscribe();
   }
 
   async #awaitMetadata(): Promise<void> {
     const { metadata, requestTimeoutMs, retryBackoffMs } = this.#options;
-    while (!this.#pauses.isClosed) {
+    while (!this.#sleeper.isClosed) {
       this.#isMetadataCurrent = (await metadata.readBarrier(requestTimeoutMs)).ok;
       if (this.#isMetadataCurrent) return;
-      await this.#pauses.wait(retryBackoffMs);
+      await this.#sleeper.sleep(retryBackoffMs);
     }
   }
 

@@ -3,7 +3,7 @@
 // Contract: the result contains this node only if all addresses have responded. A node forms a new quorum only if it is among the voters,
 // so it never forms one with a part of them.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
 import type { Clock, NodeId, PeerEndpoint } from '@tidemark/core';
 import type { VoterAddress } from '@tidemark/quorum';
@@ -26,7 +26,7 @@ export interface VoterDiscovery {
 /** Stays pending until enough servers have responded. Throws `StartupError` if the addresses do not name one node each. */
 export async function discoverVoters(options: VoterDiscovery): Promise<readonly VoterAddress[]> {
   const { self, servers, needs, identify, log } = options;
-  const pauses = new Pauses(options.clock);
+  const sleeper = new Sleeper(options.clock);
   const found: VoterAddress[] = [];
   let missing = servers;
   let logged = '';
@@ -48,7 +48,7 @@ export async function discoverVoters(options: VoterDiscovery): Promise<readonly 
     if (logged !== JSON.stringify(errors))
       log.info({ errors }, `waiting for ${needs} of the controllers in controller.quorum.bootstrap.servers`);
     logged = JSON.stringify(errors);
-    await pauses.wait(RETRY_BACKOFF_MS);
+    await sleeper.sleep(RETRY_BACKOFF_MS);
   }
 }
 

@@ -1,9 +1,9 @@
 // The process of one broker of a host: its command line, its share of the memory, and its restarts.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Backoff } from '@tidemark/async';
 import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
 import { parseProperties, type BrokerConfig } from '@tidemark/config';
-import { backoffMs } from '@tidemark/core';
 import { keepRunning, ServerProcess, type Listeners } from '@tidemark/launcher';
 import type { HostBroker } from './host-layout.ts';
 import type { MonitoredBroker } from './host-monitor.ts';
@@ -46,7 +46,7 @@ export class SupervisedBroker implements MonitoredBroker {
   #onReady: () => void = () => undefined;
   #pid: number | undefined;
   #readyAtMs = Infinity;
-  #failures = 0;
+  readonly #backoff = new Backoff(RESTART_BACKOFF, Math.random);
   #clusterId: string | undefined;
 
   constructor({ nodeId, isNew, settings }: HostBroker, host: HostOptions) {
@@ -97,11 +97,11 @@ export class SupervisedBroker implements MonitoredBroker {
     await keepRunning(this.#server, stopped, {
       restart,
       onExit: (how) => {
-        this.#failures = performance.now() - this.#readyAtMs >= STABLE_MS ? 1 : this.#failures + 1;
+        if (performance.now() - this.#readyAtMs >= STABLE_MS) this.#backoff.reset();
         this.#readyAtMs = Infinity;
         this.http = undefined;
         this.restarts++;
-        const pauseMs = Math.round(backoffMs(RESTART_BACKOFF, this.#failures, Math.random));
+        const pauseMs = Math.round(this.#backoff.next());
         log.error({ node: this.nodeId, pid: this.#pid, how, pauseMs }, 'a broker has exited; restarting it');
         return pauseMs;
       },

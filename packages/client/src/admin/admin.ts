@@ -2,7 +2,8 @@
 // broker that has just answered, because their outcome is unknown after a broken connection. Both follow the controller address in
 // NOT_CONTROLLER.
 // Methods for one item throw its error. Methods for many items return an error for each.
-import { TidemarkError, type IsolationLevel } from '@tidemark/core';
+import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
+import { failure, isFailure, type IsolationLevel, TidemarkError } from '@tidemark/core';
 import { adminService, clusterService, errorFromDetail, logService, throwFromDetail } from '@tidemark/grpc';
 import type {
   DeleteRecordsResultOutput,
@@ -275,19 +276,15 @@ export class Admin {
     request: GetMetadataRequest,
     { minMetadataOffset = -1 }: TopicReadOptions,
   ): Promise<readonly TopicDescription[]> {
-    const { clock } = this.#wiring;
-    const deadlineMs = clock.monotonicMs() + this.#settings.apiTimeoutMs;
-    for (;;) {
-      const answer = await this.#any.read(clusterService.GetMetadata, request);
-      if (answer.metadataOffset >= minMetadataOffset) {
-        return answer.topics.map((topic) => ({ ...topic, error: errorFromDetail(topic.error) }));
-      }
-      if (clock.monotonicMs() >= deadlineMs) {
-        const text = `no broker has metadata up to offset ${minMetadataOffset}, only up to ${answer.metadataOffset}`;
-        throw new TidemarkError('REQUEST_TIMED_OUT', text);
-      }
-      await new Promise<void>((resolve) => void clock.setTimer(LAGGING_PAUSE_MS, resolve));
-    }
+    const policy = { ...fixedBackoff(LAGGING_PAUSE_MS), timeoutMs: this.#settings.apiTimeoutMs };
+    const outcome = await retry(new Sleeper(this.#wiring.clock), policy, async () => {
+      const { metadataOffset, topics } = await this.#any.read(clusterService.GetMetadata, request);
+      if (metadataOffset >= minMetadataOffset) return topics;
+      const text = `no broker has metadata up to offset ${minMetadataOffset}, only up to ${metadataOffset}`;
+      return failure('REQUEST_TIMED_OUT', text);
+    });
+    if (isFailure(outcome)) throw TidemarkError.from(outcome);
+    return outcome.map((topic) => ({ ...topic, error: errorFromDetail(topic.error) }));
   }
 
   /** Describes the partitions of a topic, with their leaders and replicas. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */

@@ -2,8 +2,9 @@
 // are retried on other brokers after retriable errors. A slow broker does not block a read, because further brokers are asked in
 // parallel. A change is sent to a broker that has just answered a read. It is retried only after NOT_CONTROLLER, because its outcome is
 // unknown after a broken connection.
+import { Backoff, Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
-import { backoffMs, errorTable, TidemarkError, type Timer } from '@tidemark/core';
+import { errorTable, TidemarkError, type Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
@@ -53,25 +54,19 @@ export class AnyBroker {
     let hinted: string | undefined;
     /** The last answer, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
     let told: Answered<Answer> | undefined;
-    for (let failures = 1; ; failures++) {
+    const sleeper = new Sleeper(clock);
+    const backoff = new Backoff(this.#settings.retryBackoff, random);
+    for (;;) {
       const address: string = hinted ?? metadata.anyAddress();
-      const pauseMs = backoffMs(this.#settings.retryBackoff, failures, random);
+      const pauseMs = backoff.next();
       const late = (): boolean => clock.monotonicMs() + pauseMs >= deadlineMs;
+      let isChangeSent = false;
       try {
-        if (mode === 'change') await this.#reach(address, deadlineMs);
-      } catch (error) {
-        if (!this.#passes(error)) throw error;
-        this.#throwUnreachable(startedMs, late());
-        if (late()) {
-          if (told !== undefined) return told;
-          throw error;
+        if (mode === 'change') {
+          await this.#reach(address, deadlineMs);
+          isChangeSent = true;
         }
-        hinted = undefined;
-        await this.#pause(pauseMs);
-        continue;
-      }
-      const sentMs = clock.monotonicMs();
-      try {
+        const sentMs = clock.monotonicMs();
         told = await (mode === 'read'
           ? this.#readFrom(address, method, request, deadlineMs)
           : this.#send(mode, address, method, request, deadlineMs));
@@ -87,7 +82,7 @@ export class AnyBroker {
         hinted = next === told.address ? undefined : next;
         if (isNews) continue;
       } catch (error) {
-        if (mode === 'change' || !this.#passes(error)) throw error;
+        if (isChangeSent || !this.#passes(error)) throw error;
         this.#throwUnreachable(startedMs, late());
         if (late()) {
           if (told !== undefined) return told;
@@ -95,7 +90,7 @@ export class AnyBroker {
         }
         hinted = undefined;
       }
-      await this.#pause(pauseMs);
+      await sleeper.sleep(pauseMs);
     }
   }
 
@@ -173,10 +168,6 @@ export class AnyBroker {
 
   #passes(error: unknown): error is TidemarkError {
     return error instanceof TidemarkError && error.retriable && !this.#wiring.connections.closed;
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#wiring.clock.setTimer(ms, resolve));
   }
 }
 

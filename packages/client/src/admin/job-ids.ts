@@ -1,10 +1,10 @@
 // Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
 import { inspect } from 'node:util';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
+import { type Clock, failure, isFailure, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import { pause } from '../pause.ts';
 import type { Admin } from './admin.ts';
 import type { JobLocation, StoredJob } from './job-types.ts';
 import { delayedJob } from './stored-jobs.ts';
@@ -59,8 +59,8 @@ export class JobIdCalls {
 
   /** The unfinished job with this ID, or else the latest dead one. Needs the permissions of `Admin.jobs.list`. */
   async find(topic: string, id: string): Promise<StoredJob | undefined> {
-    const endMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    for (;;) {
+    const policy = { ...fixedBackoff(DELIVERY_PAUSE_MS), timeoutMs: this.#timeoutMs };
+    const outcome = await retry(new Sleeper(this.#clock), policy, async () => {
       const job = await this.locate(topic, id);
       if (job?.isDelayed !== true) {
         return (job && (await this.#admin.jobs.get(topic, { record: job }))) ?? this.#findDead(topic, id);
@@ -71,14 +71,11 @@ export class JobIdCalls {
         includeContent: true,
       });
       if (record?.offset === job.offset) return delayedJob(record, record.content!, record.deliverAtMs);
-      if (this.#clock.monotonicMs() >= endMs) {
-        throw new TidemarkError(
-          'REQUEST_TIMED_OUT',
-          `job ${JSON.stringify(id)} is due, but its delivery to ${topic} has not finished`,
-        );
-      }
-      await pause(this.#clock, DELIVERY_PAUSE_MS);
-    }
+      const text = `job ${JSON.stringify(id)} is due, but its delivery to ${topic} has not finished`;
+      return failure('REQUEST_TIMED_OUT', text);
+    });
+    if (isFailure(outcome)) throw TidemarkError.from(outcome);
+    return outcome;
   }
 
   /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */

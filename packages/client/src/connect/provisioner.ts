@@ -1,11 +1,11 @@
 // Creates topics and changes the settings of groups when they are first needed. It reads before it writes, so an application whose operator has
 // prepared everything needs no permission to create or alter.
 import { setMaxListeners } from 'node:events';
+import { fixedBackoff, retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConfigAlteration, ConfigResourceRef, NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
-import { pause } from '../pause.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { StalledWrites } from './stalled-writes.ts';
 
@@ -161,19 +161,13 @@ export class Provisioner {
   }
 
   /** The admin client sends a change only once. These changes can be repeated. */
-  async #retried<T>(work: () => Promise<T>): Promise<T> {
-    const endMs = this.#clock.monotonicMs() + RETRY_FOR_MS;
-    for (;;) {
-      try {
-        return await work();
-      } catch (error) {
-        const isRetriable =
-          error instanceof TidemarkError &&
-          (error.retriable || error.error === 'INVALID_UPDATE_VERSION') &&
-          !(error instanceof BrokersUnreachable);
-        if (!isRetriable || this.#clock.monotonicMs() >= endMs) throw error;
-      }
-      await pause(this.#clock, RETRY_PAUSE_MS, this.#closing.signal);
-    }
+  #retried<T>(work: () => Promise<T>): Promise<T> {
+    const isRetriable = (error: unknown): boolean =>
+      error instanceof TidemarkError &&
+      (error.retriable || error.error === 'INVALID_UPDATE_VERSION') &&
+      !(error instanceof BrokersUnreachable);
+    const { signal } = this.#closing;
+    const policy = { ...fixedBackoff(RETRY_PAUSE_MS), timeoutMs: RETRY_FOR_MS, isRetriable, signal };
+    return retryOnThrow(this.#clock, policy, work);
   }
 }

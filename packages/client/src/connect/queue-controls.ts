@@ -1,5 +1,6 @@
 // Pausing a queue and limiting its rate. Both are settings of its group, which the brokers enforce.
 import { inspect } from 'node:util';
+import { sleep } from '@tidemark/async';
 import {
   MAX_RATE_WINDOW_MS,
   PAUSED_CONFIG,
@@ -7,7 +8,6 @@ import {
   RATE_LIMIT_WINDOW_CONFIG,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import { pause } from '../pause.ts';
 import { MAX_PREFETCH_WAIT_MS } from '../queue/prefetch-window.ts';
 import { knownProperties, requireKnown } from '../settings/known-properties.ts';
 import { requireWhole } from './argument-checks.ts';
@@ -51,7 +51,7 @@ export async function setPaused(
 ): Promise<void> {
   await provisioner.alter({ type: 'group', name }, { [PAUSED_CONFIG]: isPaused ? 'true' : null });
   // Workers start or release the jobs that they have fetched ahead, or that are on their way.
-  if (isPaused) await pause(clock, 2 * MAX_PREFETCH_WAIT_MS);
+  if (isPaused) await sleep(clock, 2 * MAX_PREFETCH_WAIT_MS);
 }
 
 export async function isPaused(provisioner: Provisioner, name: string): Promise<boolean> {

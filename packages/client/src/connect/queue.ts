@@ -1,11 +1,11 @@
 // A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
+import { settledWithin } from '@tidemark/async';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
-import { settledWithin } from '../pause.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { knownProperties, requireKnown, type PropertyCheck } from '../settings/known-properties.ts';
 import {

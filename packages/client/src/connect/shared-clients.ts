@@ -1,8 +1,8 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
 // still write.
-import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
+import { Backoff, settledUntil, settledWithin, sleep } from '@tidemark/async';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { pause, settledUntil, settledWithin } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
@@ -151,7 +151,8 @@ export class SharedClients {
 
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
     const isClosing = (): boolean => closing.aborted;
-    for (let failures = 1; !isClosing(); failures++) {
+    const backoff = new Backoff(RESTART_BACKOFF, this.options.random ?? Math.random);
+    while (!isClosing()) {
       const startedMs = this.clock.monotonicMs();
       try {
         await loop.run(closing);
@@ -159,9 +160,8 @@ export class SharedClients {
         if (isClosing()) return;
         this.onError(error);
       }
-      if (this.clock.monotonicMs() - startedMs > RESTART_BACKOFF.maxMs) failures = 1;
-      const pauseMs = backoffMs(RESTART_BACKOFF, failures, this.options.random ?? Math.random);
-      await pause(this.clock, pauseMs, closing).catch(() => undefined);
+      if (this.clock.monotonicMs() - startedMs > RESTART_BACKOFF.maxMs) backoff.reset();
+      await sleep(this.clock, backoff.next(), closing).catch(() => undefined);
     }
   }
 

@@ -2,12 +2,12 @@
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
 // for its next attempt stops only its own partition. Attempts outlast the process; see offset-notes.ts.
+import { settledUntil } from '@tidemark/async';
 import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
-import { settledUntil } from '../pause.ts';
 import { stringDeserializer } from '../serializers.ts';
 import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';

@@ -1,10 +1,10 @@
 // Commits buffered transactions, one after the other. Its transactional ID is random: the group's generation fences the offsets of a process that
 // has lost its partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
-import { backoffMs, TidemarkError } from '@tidemark/core';
+import { retryOnThrow } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
-import { pause } from '../pause.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
@@ -66,19 +66,12 @@ export class TransactionWriter {
   }
 
   /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated. */
-  async #commitWithRetries(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
-    const clock = clockOf(this.#options);
-    const endMs = clock.monotonicMs() + REPEAT_FOR_MS;
-    for (let failures = 1; ; failures++) {
-      try {
-        await this.#commit(writes, consumed);
-        return;
-      } catch (error) {
-        const isAborted = error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE';
-        if (!isAborted || clock.monotonicMs() >= endMs || !writes.some(hasJobId)) throw error;
-      }
-      await pause(clock, backoffMs(REPEAT_BACKOFF, failures, this.#options.random ?? Math.random));
-    }
+  #commitWithRetries(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
+    const { random = Math.random } = this.#options;
+    const isRetriable = (error: unknown): boolean =>
+      error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
+    const policy = { ...REPEAT_BACKOFF, random, timeoutMs: REPEAT_FOR_MS, isRetriable };
+    return retryOnThrow(clockOf(this.#options), policy, () => this.#commit(writes, consumed));
   }
 
   async #commit(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {

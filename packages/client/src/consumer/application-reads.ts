@@ -1,14 +1,12 @@
 // Delivers records to the application through `poll`, iterators and `run`. A read ends when records arrive, on timeout, on abort or when
 // the consumer closes. Each read reports to the group that the previous records are processed. `run` excludes all other reads.
-import { TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
-import type { ConsumerBatch } from './consumer-batch.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
-import { ConsumerRun } from './consumer-run.ts';
-import type { RunOptions } from './consumer-run.ts';
+import { abortReason } from '@tidemark/async';
+import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
-import { abortReason } from '../pause.ts';
+import type { ConsumerBatch } from './consumer-batch.ts';
+import type { ConsumerRecord } from './consumer-record.ts';
+import { ConsumerRun, type RunOptions } from './consumer-run.ts';
 import type { RecordReader } from './record-reader.ts';
 
 export interface PollOptions {

@@ -1,45 +1,44 @@
 // Consumer: reads committed records in order from partitions assigned manually or by a group. Leader changes and lost connections neither
 // repeat nor skip records. Prefetching is bounded in bytes, and brokers send more as the application reads. Errors that need a decision
 // by the application are thrown, and the partition waits.
+import { abortReason } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
-import { ApplicationReads } from './application-reads.ts';
-import type { PollOptions } from './application-reads.ts';
-import { wire } from '../settings/client-settings.ts';
-import type { ClientOptions, Wiring } from '../settings/client-settings.ts';
-import type { ConsumerConfigOptions } from '../generated/client-config.ts';
-import type { ConsumerBatch } from './consumer-batch.ts';
-import { newConsumerMetrics } from '../fetch/consumer-metrics.ts';
-import type { ConsumerMetrics } from '../fetch/consumer-metrics.ts';
+import { newConsumerMetrics, type ConsumerMetrics } from '../fetch/consumer-metrics.ts';
 import { ConsumerPartition } from '../fetch/consumer-partition.ts';
-import { deserializersOf, type ConsumerRecord } from './consumer-record.ts';
-import type { RunOptions } from './consumer-run.ts';
-import { consumerSettings } from '../settings/consumer-settings.ts';
-import type { ConsumerSettings } from '../settings/consumer-settings.ts';
-import { refuseText } from '../settings/option-lists.ts';
-import { warnOfDeletion } from '../fetch/deleted-records.ts';
-import type { UnreadDeletion } from '../fetch/deleted-records.ts';
+import { warnOfDeletion, type UnreadDeletion } from '../fetch/deleted-records.ts';
 import { Fetcher } from '../fetch/fetcher.ts';
+import { warnOfTruncation, type ResumedTruncation } from '../fetch/log-truncation.ts';
+import { warnOfPartitionError } from '../fetch/partition-errors.ts';
+import type { ConsumerConfigOptions } from '../generated/client-config.ts';
 import type { CommittedOffset } from '../group/committed-offsets.ts';
 import { ConsumerGroup } from '../group/consumer-group.ts';
 import type { GroupEventListener } from '../group/group-events.ts';
 import type { CommitOptions, OffsetToCommit } from '../group/offset-commits.ts';
 import type { RebalanceListener } from '../group/rebalance-listener.ts';
-import { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { warnOfTruncation } from '../fetch/log-truncation.ts';
-import type { ResumedTruncation } from '../fetch/log-truncation.ts';
-import { checkPosition, lookUpOffsets, positionProblem } from '../metadata/offset-lookup.ts';
-import type { FoundOffset, LookupSpec, OffsetSpec } from '../metadata/offset-lookup.ts';
-import { warnOfPartitionError } from '../fetch/partition-errors.ts';
-import { abortReason } from '../pause.ts';
-import { RecordReader } from './record-reader.ts';
+import { LeaderCalls } from '../metadata/leader-calls.ts';
+import {
+  checkPosition,
+  lookUpOffsets,
+  positionProblem,
+  type FoundOffset,
+  type LookupSpec,
+  type OffsetSpec,
+} from '../metadata/offset-lookup.ts';
+import { UnknownTopics } from '../metadata/unknown-topics.ts';
 import { Replies, type ReplyOptions } from '../request/replies.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
+import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
+import { consumerSettings, type ConsumerSettings } from '../settings/consumer-settings.ts';
+import { refuseText } from '../settings/option-lists.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
 import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
-import { UnknownTopics } from '../metadata/unknown-topics.ts';
-import { WholeTopics } from './whole-topics.ts';
-import type { AssignAllOptions } from './whole-topics.ts';
+import { ApplicationReads, type PollOptions } from './application-reads.ts';
+import type { ConsumerBatch } from './consumer-batch.ts';
+import { deserializersOf, type ConsumerRecord } from './consumer-record.ts';
+import type { RunOptions } from './consumer-run.ts';
+import { RecordReader } from './record-reader.ts';
+import { WholeTopics, type AssignAllOptions } from './whole-topics.ts';
 
 export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'fetch.max.wait.ms': 100 }`. */

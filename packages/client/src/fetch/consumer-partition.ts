@@ -1,13 +1,17 @@
 // State of an assigned partition: the application's position, the fetch position, and the batches in between. Synchronous, without a
 // clock. Each push carries a position id. Pushes for an earlier id are discarded, so that a seek or leader change neither repeats nor
 // skips records.
-import { BATCH_HEADER_BYTES, batchLastOffset, batchLeaderEpoch, batchSizeBytes } from '@tidemark/record';
-import type { AbortedFilter } from '@tidemark/record';
-import { partitionName } from '@tidemark/core';
-import type { TidemarkError } from '@tidemark/core';
-import type { FetchConnection } from './fetch-connection.ts';
-import { LeaderPause } from '../metadata/leader-pause.ts';
+import { partitionName, type TidemarkError } from '@tidemark/core';
+import {
+  BATCH_HEADER_BYTES,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchSizeBytes,
+  type AbortedFilter,
+} from '@tidemark/record';
+import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { OffsetSpec } from '../metadata/offset-lookup.ts';
+import type { FetchConnection } from './fetch-connection.ts';
 import type { PrefetchWindow } from './prefetch-window.ts';
 
 export interface Chunk {
@@ -69,8 +73,7 @@ export class ConsumerPartition {
   /** A position lookup or validation is in progress. Fetching is suspended. */
   busy = false;
   /** Delays the next attempt after an error. */
-  readonly pause = new LeaderPause();
-  failures = 0;
+  readonly backoff = new LeaderBackoff();
   /** Why the partition cannot be read. Maintained by `PartitionErrors`. */
   error: TidemarkError | undefined;
   /** Reading cannot continue from the current position. The partition waits for a seek. */
@@ -183,8 +186,7 @@ export class ConsumerPartition {
     this.refused = undefined;
     this.inReading = false;
     this.busy = false;
-    this.pause.end();
-    this.failures = 0;
+    this.backoff.cancel();
     this.epoch = -1;
     this.checkedEpoch = -1;
     this.takenEpoch = -1;

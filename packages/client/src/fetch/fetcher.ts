@@ -1,7 +1,7 @@
 // Fetches all assigned partitions from their leaders and hands out the batches. Event-driven: each `reconcile` pass moves every partition
 // one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from the leader. After any
 // failure, fetching resumes after the last record that arrived.
-import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
 import {
@@ -18,8 +18,8 @@ import {
 import type { Connections } from '../connection/connections.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
+import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import { LeaderPause } from '../metadata/leader-pause.ts';
 import type { OffsetSpec } from '../metadata/offset-lookup.ts';
 import { provesMetadataStale } from '../metadata/stale-metadata.ts';
 import type { ConsumerSettings } from '../settings/consumer-settings.ts';
@@ -77,7 +77,7 @@ export class Fetcher {
   readonly #ready = new Set<ConsumerPartition>();
   readonly #connections = new Map<number, FetchConnection>();
   readonly #windows = new Map<number, PrefetchWindow>();
-  readonly #brokerPauses = new Map<number, { readonly pause: LeaderPause; failures: number }>();
+  readonly #brokerBackoffs = new Map<number, LeaderBackoff>();
   readonly #positions: PositionKeeper;
   readonly #errors: PartitionErrors;
   readonly #stopListening: () => void;
@@ -296,7 +296,7 @@ export class Fetcher {
     partition.isDraining &&= partition.chunk !== undefined;
     if (partition.isDraining) return;
     const learnedAt = this.#options.metadata.learnedAt(partition.topic, partition.partition);
-    const pausedUntilMs = partition.pause.endsAt(now, learnedAt);
+    const pausedUntilMs = partition.backoff.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
       this.#timer.setAt(pausedUntilMs);
       return;
@@ -384,7 +384,7 @@ export class Fetcher {
   #fetch(partition: ConsumerPartition, leader: Leader, leaderEpoch: number, now: number): void {
     const { settings, metadata } = this.#options;
     const learnedAt = metadata.learnedAt(partition.topic, partition.partition);
-    const pausedUntilMs = this.#brokerPauses.get(leader.id)?.pause.endsAt(now, learnedAt);
+    const pausedUntilMs = this.#brokerBackoffs.get(leader.id)?.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
       this.#timer.setAt(pausedUntilMs);
       return;
@@ -467,9 +467,9 @@ export class Fetcher {
       } else this.#give(partition, TidemarkError.from(failed));
       return;
     }
-    this.#brokerPauses.delete(connection.brokerId);
+    this.#brokerBackoffs.delete(connection.brokerId);
     this.#errors.clear(partition);
-    partition.failures = 0;
+    partition.backoff.reset();
     partition.highWatermark = result.highWatermark;
     partition.logStartOffset = result.logStartOffset;
     if (batches.length === 0) return;
@@ -497,16 +497,14 @@ export class Fetcher {
 
   /** Fetches all partitions of the broken connection again, after the last records that arrived. */
   #broken(connection: FetchConnection, error: TidemarkError): void {
-    const { clock, random, settings, metadata, metrics } = this.#options;
+    const { settings, metadata, metrics } = this.#options;
     metrics.connectionsLost += 1;
     if (this.#connections.get(connection.brokerId) === connection) {
       this.#connections.delete(connection.brokerId);
     }
-    const paused = this.#brokerPauses.get(connection.brokerId) ?? { pause: new LeaderPause(), failures: 0 };
-    paused.failures += 1;
-    const pauseMs = backoffMs(settings.reconnectBackoff, paused.failures, random);
-    paused.pause.begin(clock.monotonicMs() + pauseMs, metadata.leadersLearned);
-    this.#brokerPauses.set(connection.brokerId, paused);
+    const backoff = this.#brokerBackoffs.get(connection.brokerId) ?? new LeaderBackoff();
+    backoff.begin(settings.reconnectBackoff, this.#options);
+    this.#brokerBackoffs.set(connection.brokerId, backoff);
     for (const partition of this.#partitions.values()) {
       if (partition.connection !== connection) continue;
       partition.connection = undefined;
@@ -519,7 +517,7 @@ export class Fetcher {
 
   /** Retries the partition after a pause. Non-retriable errors are also reported, since their cause may be fixed later. */
   #give(partition: ConsumerPartition, thrown: unknown): void {
-    const { clock, random, settings, metadata } = this.#options;
+    const { settings, metadata } = this.#options;
     const error = TidemarkError.wrap(thrown);
     partition.busy = false;
     const isMissing =
@@ -527,10 +525,8 @@ export class Fetcher {
       metadata.partition(partition.topic, partition.partition) === undefined;
     if (!error.retriable || (isMissing && !partition.goesWithTopic)) this.#report(partition, error);
     const learnedAt = metadata.learnedAt(partition.topic, partition.partition);
-    if (partition.pause.isOvertaken(learnedAt)) partition.failures = 0;
-    partition.failures += 1;
-    const pauseMs = backoffMs(settings.retryBackoff, partition.failures, random);
-    partition.pause.begin(clock.monotonicMs() + pauseMs, metadata.leadersLearned);
+    partition.backoff.resetIfNewLeader(learnedAt);
+    partition.backoff.begin(settings.retryBackoff, this.#options);
     if (provesMetadataStale(error.error)) metadata.refreshSoon();
     this.schedule();
   }

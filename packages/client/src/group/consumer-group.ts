@@ -3,38 +3,31 @@
 //
 // Contract: once a partition's revocation starts, none of its records are delivered. After `onRevoked`, none of its offsets are
 // committed. Automatic commits only include records that the application has finished processing.
+import { unlessAborted } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import type { ConsumerSettings, GroupSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
-import type { Wiring } from '../settings/client-settings.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { unlessAborted } from '../pause.ts';
-import { nameOf } from './assignment.ts';
-import type { AssignedPartition } from './assignment.ts';
+import type { Wiring } from '../settings/client-settings.ts';
+import type { ConsumerSettings, GroupSettings } from '../settings/consumer-settings.ts';
+import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
+import { nameOf, type AssignedPartition } from './assignment.ts';
 import { AutoCommit } from './auto-commit.ts';
-import { CommittedOffsets } from './committed-offsets.ts';
-import type { CommittedOffset } from './committed-offsets.ts';
-import { CoordinatorCalls, transportOf } from './coordinator-calls.ts';
-import type { GroupTransport } from './coordinator-calls.ts';
+import { CommittedOffsets, type CommittedOffset } from './committed-offsets.ts';
+import { ConsumerMembership } from './consumer-membership.ts';
+import { CoordinatorCalls, transportOf, type GroupTransport } from './coordinator-calls.ts';
 import type { GroupEvent, GroupEventListener } from './group-events.ts';
 import { GroupPartitions } from './group-partitions.ts';
 import { GroupPositions } from './group-positions.ts';
 import { InFlightRecords } from './in-flight-records.ts';
-import { NO_MEMBER } from './member-identity.ts';
-import type { MemberIdentity } from './member-identity.ts';
-import { ConsumerMembership } from './consumer-membership.ts';
-import { Membership } from './membership.ts';
-import type { GroupMembership, PartitionHolder } from './membership.ts';
-import { OffsetCommits } from './offset-commits.ts';
-import type { CommitOptions, Committer, OffsetToCommit } from './offset-commits.ts';
+import { NO_MEMBER, type MemberIdentity } from './member-identity.ts';
+import { Membership, type GroupMembership, type PartitionHolder } from './membership.ts';
+import { OffsetCommits, type CommitOptions, type Committer, type OffsetToCommit } from './offset-commits.ts';
 import { OffsetRefresh } from './offset-refresh.ts';
 import { PollInterval } from './poll-interval.ts';
-import { callBack } from './rebalance-listener.ts';
-import type { RebalanceCallback, RebalanceListener } from './rebalance-listener.ts';
+import { callBack, type RebalanceCallback, type RebalanceListener } from './rebalance-listener.ts';
 import { Subscription } from './subscription.ts';
 import { TransactionalOffsets } from './transactional-offsets.ts';
-import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
 
 /** Access to the rest of a batch that is read record by record. */
 export interface PartitionReader {

@@ -2,11 +2,11 @@
 // them. Another one brings the partitions of the consumer in line with the assignment, which may have to wait for the application.
 //
 // Contract: that of `Membership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
-import { backoffMs, TidemarkError } from '@tidemark/core';
+import { Backoff, Interrupted, sleep, unlessAborted } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { Interrupted, pause, unlessAborted } from '../pause.ts';
 import { nameOf, without } from './assignment.ts';
 import { describedGroup } from './described-group.ts';
 import { newMemberId, NO_MEMBER, type MemberIdentity } from './member-identity.ts';
@@ -115,7 +115,7 @@ export class ConsumerMembership implements GroupMembership {
   async #sendHeartbeats(): Promise<void> {
     // Let the constructor return first, so that the caller has a reference to this object.
     await Promise.resolve();
-    let failures = 0;
+    const backoff = new Backoff(this.#options.settings.retryBackoff, this.#options.random);
     while (!this.#isOver) {
       this.#beat = new AbortController();
       const { signal } = this.#beat;
@@ -124,19 +124,18 @@ export class ConsumerMembership implements GroupMembership {
           await unlessAborted(new Promise(() => undefined), signal);
         }
         const intervalMs = await this.#heartbeat(signal);
-        failures = 0;
-        if (!this.#hasNews()) await pause(this.#options.clock, intervalMs, signal);
+        backoff.reset();
+        if (!this.#hasNews()) await sleep(this.#options.clock, intervalMs, signal);
       } catch (error) {
         this.#told = undefined;
         if (error instanceof Interrupted) continue;
-        failures += 1;
-        await this.#failed(error, failures);
+        await this.#failed(error, backoff);
       }
     }
   }
 
-  async #failed(error: unknown, failures: number): Promise<void> {
-    const { clock, random, settings, onEvent } = this.#options;
+  async #failed(error: unknown, backoff: Backoff): Promise<void> {
+    const { clock, onEvent } = this.#options;
     const known = TidemarkError.wrap(error);
     // A new member also gets GROUP_ID_NOT_FOUND while the group cannot change from the classic protocol. It has to try again.
     const isOtherType =
@@ -152,7 +151,7 @@ export class ConsumerMembership implements GroupMembership {
       return;
     }
     try {
-      await pause(clock, backoffMs(settings.retryBackoff, failures, random), this.#beat.signal);
+      await sleep(clock, backoff.next(), this.#beat.signal);
     } catch (interrupted) {
       if (!(interrupted instanceof Interrupted)) throw interrupted;
     }

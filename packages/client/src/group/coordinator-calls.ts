@@ -1,9 +1,9 @@
 // Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any broker, and again when it has moved or does not answer.
 // Retriable errors are retried with backoff until the deadline or abort. All other answers are returned to the caller.
-import { backoffMs, type BackoffRange, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import { type BackoffRange, retryOnThrow } from '@tidemark/async';
+import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import type { CoordinatorOutput, ErrorDetailOutput } from '@tidemark/messages';
-import { pause } from '../pause.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
 /** Sends requests to an address. */
@@ -132,26 +132,23 @@ export class CoordinatorCalls {
     if (this.#coordinator === coordinator) this.#coordinator = undefined;
   }
 
-  async #persist<T>(
+  #persist<T>(
     { deadlineMs = Infinity, signal }: CoordinatorCallOptions,
     attempt: (timeoutMs: number) => Promise<T>,
   ): Promise<T> {
     const { clock, random, requestTimeoutMs, retryBackoff, transport } = this.#options;
     const startedMs = clock.monotonicMs();
-    for (let failures = 1; ; failures++) {
-      try {
-        return await attempt(Math.max(1, Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs())));
-      } catch (error) {
-        if (signal?.aborted === true || !(error instanceof TidemarkError) || !error.retriable) throw error;
-        // Calls of a membership have no deadline and keep retrying. The application gets this error from its next read.
-        const unreachable = deadlineMs === Infinity ? undefined : transport.unreachableSince?.(startedMs);
-        if (unreachable !== undefined) throw unreachable;
-        const pauseMs = backoffMs(retryBackoff, failures, random);
-        if (clock.monotonicMs() + pauseMs >= deadlineMs) throw error;
-        this.#options.onTrouble?.(error);
-        await pause(clock, pauseMs, signal);
-      }
-    }
+    const isRetriable = (error: unknown): boolean => {
+      if (signal?.aborted === true || !(error instanceof TidemarkError) || !error.retriable) return false;
+      // Calls of a membership have no deadline and keep retrying. The application gets this error from its next read.
+      const unreachable = deadlineMs === Infinity ? undefined : transport.unreachableSince?.(startedMs);
+      if (unreachable !== undefined) throw unreachable;
+      return true;
+    };
+    const onRetry = (error: unknown): void => this.#options.onTrouble?.(TidemarkError.wrap(error));
+    return retryOnThrow(clock, { ...retryBackoff, random, deadlineMs, signal, isRetriable, onRetry }, () =>
+      attempt(Math.max(1, Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs()))),
+    );
   }
 
   async #find(signal: AbortSignal | undefined, timeoutMs: number): Promise<Coordinator> {

@@ -1,7 +1,7 @@
 // Tracks records that the application is processing: the first unprocessed offset of each partition. A partition is revoked only after
 // its records are released. Automatic commits stop at that offset.
+import { unlessAborted } from '@tidemark/async';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
-import { unlessAborted } from '../pause.ts';
 
 export interface Place {
   readonly offset: number;

@@ -1,10 +1,10 @@
 // One rebalance round of a member: join with the member id from the coordinator (KIP-394), compute the assignment as the leader, and
 // sync. Rejects with the first non-retriable error. `Membership` decides how to continue.
+import { unlessAborted } from '@tidemark/async';
 import { TidemarkError, MAX_TIMER_MS } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { JoinGroupResponseOutput } from '@tidemark/messages';
-import { unlessAborted } from '../pause.ts';
 import type { GroupSettings } from '../settings/consumer-settings.ts';
 import {
   assignedPartitions,

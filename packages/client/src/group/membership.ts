@@ -3,10 +3,10 @@
 //
 // Contract: before a member joins, the application has released all records of lost partitions and, with the eager protocol, all records.
 // Retriable errors are retried with backoff. Any other error ends the membership and is reported once.
-import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
+import { backoffMs, Interrupted, sleep, unlessAborted } from '@tidemark/async';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import { groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { Interrupted, pause, unlessAborted } from '../pause.ts';
 import type { GroupSettings } from '../settings/consumer-settings.ts';
 import { nameOf, without, type AssignedPartition } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
@@ -359,7 +359,7 @@ export class Membership implements GroupMembership {
   async #backOff(failures: number): Promise<void> {
     const { clock, random, settings } = this.#options;
     try {
-      await pause(clock, backoffMs(settings.retryBackoff, failures, random), this.#step.signal);
+      await sleep(clock, backoffMs(settings.retryBackoff, failures, random), this.#step.signal);
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error;
     }

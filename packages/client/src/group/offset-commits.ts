@@ -2,10 +2,10 @@
 // current request are merged and keep the last offset of each partition. Committing after each record thus costs one request per round
 // trip. Each attempt uses the member's current identity. It only includes partitions that the member has owned since the call, because
 // others may have read further in the meantime.
-import { backoffMs, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import { Backoff, sleep } from '@tidemark/async';
+import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, transactionService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { pause } from '../pause.ts';
 import type { GroupSettings } from '../settings/consumer-settings.ts';
 import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
 import { nameOf } from './assignment.ts';
@@ -219,7 +219,8 @@ export class OffsetCommits {
     const offsets = due.map(({ offset }) => offset);
     const { clock, random, settings, committer, onCommitted } = this.#options;
     const beganMs = clock.monotonicMs();
-    for (let failures = 1; ; failures++) {
+    const backoff = new Backoff(settings.retryBackoff, random);
+    for (;;) {
       const error = await this.#attempt(asked);
       if (error === undefined) {
         for (const { offset, tenure, topicId } of due) {
@@ -234,10 +235,10 @@ export class OffsetCommits {
         error.error === 'REBALANCE_IN_PROGRESS' ||
         error.error === 'STALE_MEMBER_EPOCH' ||
         (error.error === 'ILLEGAL_GENERATION' && committer.isInRound);
-      const pauseMs = backoffMs(settings.retryBackoff, failures, random);
+      const pauseMs = backoff.next();
       const lastMs = committer.isClosing ? Math.min(deadlineMs, beganMs + CLOSING_MS) : deadlineMs;
       if (!isBetween || clock.monotonicMs() + pauseMs >= lastMs) throw new CommitFailed(offsets, error);
-      await pause(clock, pauseMs, signal);
+      await sleep(clock, pauseMs, signal);
     }
   }
 

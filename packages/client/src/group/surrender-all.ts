@@ -1,6 +1,6 @@
 // How a closing member of a group gives up its partitions, with either group protocol.
+import { Interrupted, unlessAborted } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
-import { Interrupted, unlessAborted } from '../pause.ts';
 import type { PartitionHolder } from './membership.ts';
 
 /**

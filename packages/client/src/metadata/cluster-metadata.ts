@@ -2,14 +2,8 @@
 // for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. While a leader is in doubt, the
 // client also watches one broker for changes and polls the others. Brokers that recently failed to answer are asked last. A partition
 // never returns to an older leader epoch (KIP-320).
-import {
-  backoffMs,
-  type BackoffRange,
-  partitionName,
-  TidemarkError,
-  type Clock,
-  type Timer,
-} from '@tidemark/core';
+import { backoffMs, type BackoffRange } from '@tidemark/async';
+import { partitionName, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
 import { BrokerAddresses } from './broker-addresses.ts';

@@ -1,7 +1,8 @@
 // Requests that only a partition's leader can answer: offset lookups, epoch end offsets and record deletion. Groups partitions by leader
 // and retries with backoff on retriable errors until the timeout. When a new leader becomes known, the client retries at once and no
 // longer waits for the old leader, which may be frozen.
-import { backoffMs, type BackoffRange, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { Backoff, type BackoffRange } from '@tidemark/async';
+import { partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
@@ -56,7 +57,8 @@ export class LeaderCalls {
     const answers = new Map<T, A>();
     let lastError: TidemarkError | undefined;
     await Promise.all(targets.map((target) => metadata.waitForPartition(target, timeoutMs)));
-    for (let failures = 1; ; failures++) {
+    const backoff = new Backoff(retryBackoff, random);
+    for (;;) {
       const open = targets.filter((target) => !answers.has(target));
       const { leadersLearned } = metadata;
       const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_ANSWER_MS;
@@ -65,7 +67,7 @@ export class LeaderCalls {
       if (!(isCutOff && error?.error === 'REQUEST_TIMED_OUT')) lastError = error ?? lastError;
       else lastError ??= error;
       if (answers.size === targets.length) return targets.map((target) => answers.get(target)!);
-      const pauseMs = backoffMs(retryBackoff, failures, random);
+      const pauseMs = backoff.next();
       if (connections.closed || clock.monotonicMs() + pauseMs >= deadlineMs) {
         const names = targets
           .filter((target) => !answers.has(target))

@@ -1,7 +1,8 @@
 // A WatchMetadata stream to one broker while leaders are in doubt or topics are watched. It delivers changes as soon as that broker knows
 // them. It only supplements the polling by `ClusterMetadata`, because a broker that is cut off from the controllers sends nothing until
 // its session expires.
-import { backoffMs, type Clock, type Timer } from '@tidemark/core';
+import { backoffMs } from '@tidemark/async';
+import type { Clock, Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import type { Connections } from '../connection/connections.ts';
 import type { CallStream } from '../connection/transport.ts';

@@ -1,13 +1,6 @@
 // Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or new sequence numbers.
 // Synchronous and free of I/O.
-import {
-  backoffMs,
-  invariant,
-  partitionName,
-  TidemarkError,
-  type Clock,
-  type ErrorName,
-} from '@tidemark/core';
+import { invariant, partitionName, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { provesMetadataStale } from '../metadata/stale-metadata.ts';
@@ -163,7 +156,7 @@ export class BatchOutcomes {
 
   #succeed({ queue, batch }: SentBatch, receipt: BatchReceipt): void {
     if (receipt.duplicate) this.#options.metrics.duplicatesAnswered += 1;
-    queue.failures = 0;
+    queue.backoff.reset();
     queue.stored(batch);
     // The batch may have timed out earlier. Its callbacks have then already received an error.
     if (!batch.settled) this.#options.onSettled(batch, receipt, undefined);
@@ -203,17 +196,14 @@ export class BatchOutcomes {
   }
 
   #pause(queue: PartitionQueue, atOnce: boolean): void {
-    const { settings, metadata, clock, random } = this.#options;
+    const { settings, metadata } = this.#options;
     if (atOnce) {
       // Failures of the previous leader do not count for the new one. The new leader may not know about its election yet.
-      queue.failures = 0;
-      queue.pause.end();
+      queue.backoff.cancel();
       return;
     }
-    if (queue.pause.isOvertaken(metadata.learnedAt(queue.topic, queue.partition))) queue.failures = 0;
-    queue.failures += 1;
-    const pauseMs = backoffMs(settings.retryBackoff, queue.failures, random);
-    queue.pause.begin(clock.monotonicMs() + pauseMs, metadata.leadersLearned);
+    queue.backoff.resetIfNewLeader(metadata.learnedAt(queue.topic, queue.partition));
+    queue.backoff.begin(settings.retryBackoff, this.#options);
   }
 
   #verdict({ queue, batch }: SentBatch, error: ErrorName, retriable: boolean): ProduceVerdict {

@@ -11,7 +11,7 @@
 // unknown producer. If the first of two batches were lost, the leader would accept the second one as the start and treat the resent first
 // one as a duplicate: acknowledged, but never stored. The same applies after the topic was deleted and recreated.
 import { invariant } from '@tidemark/core';
-import { LeaderPause } from '../metadata/leader-pause.ts';
+import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
 const MAX_EPOCH = 2 ** 15 - 1;
@@ -35,9 +35,7 @@ export class PartitionQueue {
   /** The broker that the in-flight batches were sent to. */
   leaderId = -1;
   /** Delays the next attempt after an error. */
-  readonly pause = new LeaderPause();
-  /** Consecutive failed attempts. */
-  failures = 0;
+  readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
   #inFlight: ProducerBatch[] = [];
   #returned: ProducerBatch[] = [];

@@ -1,12 +1,12 @@
 // Sends queued batches, using one stream per leader. `BatchOutcomes` handles the answers. Event-driven: new batches, answers, metadata
 // changes and expired pauses call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
-import { backoffMs, BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
+import { BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
 import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
 import type { BuildOptions, Codecs } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
-import { LeaderPause } from '../metadata/leader-pause.ts';
+import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import { BatchOutcomes, type BatchOutcomesOptions, type SentBatches } from './batch-outcomes.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import { ProduceConnection, type ProduceAnswer } from './produce-connection.ts';
@@ -24,8 +24,7 @@ interface Broker {
   /** The client exceeds its quota on this broker until this time. */
   throttledUntilMs: number;
   /** Delays the next attempt after the connection has failed. */
-  readonly pause: LeaderPause;
-  failures: number;
+  readonly backoff: LeaderBackoff;
   /** Since when the broker has accepted nothing despite waiting batches, in monotonic time. Undefined if it accepts them. */
   stuckSinceMs: number | undefined;
   /** When this was last observed. */
@@ -202,7 +201,7 @@ export class ProducerSender {
   #route(queue: PartitionQueue, now: number): Broker | undefined {
     const { metadata } = this.#options;
     const learnedAt = metadata.learnedAt(queue.topic, queue.partition);
-    const pausedUntilMs = queue.pause.endsAt(now, learnedAt);
+    const pausedUntilMs = queue.backoff.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
       this.#timer.setAt(pausedUntilMs);
       return undefined;
@@ -215,8 +214,8 @@ export class ProducerSender {
     // Wait for the old leader's answers. Otherwise, a batch that it still appends could be stored after a later one.
     if (queue.inFlight > 0 && queue.leaderId !== leader.id) return undefined;
     const broker = this.#broker(leader);
-    if (broker.pause.isOvertaken(learnedAt)) broker.failures = 0;
-    const notBeforeMs = Math.max(broker.pause.endsAt(now, learnedAt) ?? 0, broker.throttledUntilMs);
+    broker.backoff.resetIfNewLeader(learnedAt);
+    const notBeforeMs = Math.max(broker.backoff.endsAt(now, learnedAt) ?? 0, broker.throttledUntilMs);
     if (notBeforeMs <= now && broker.connection.hasRoom) return broker;
     if (notBeforeMs > now) this.#timer.setAt(notBeforeMs);
     stuck(broker, now);
@@ -233,8 +232,7 @@ export class ProducerSender {
       id,
       address,
       throttledUntilMs: 0,
-      pause: new LeaderPause(),
-      failures: 0,
+      backoff: new LeaderBackoff(),
       stuckSinceMs: undefined,
       stuckAtMs: 0,
       maxRequestBytes: settings.maxRequestBytes,
@@ -320,7 +318,7 @@ export class ProducerSender {
   #answered(broker: Broker, sent: readonly SentBatches[], answer: ProduceAnswer | undefined): void {
     const { metrics, clock } = this.#options;
     metrics.requestsInFlight -= 1;
-    broker.failures = 0;
+    broker.backoff.reset();
     broker.stuckSinceMs = undefined;
     if (answer !== undefined && answer.throttleMs > 0) {
       broker.throttledUntilMs = clock.monotonicMs() + answer.throttleMs;
@@ -354,15 +352,13 @@ export class ProducerSender {
   }
 
   #broken(broker: Broker, requests: readonly (readonly SentBatches[])[], error: TidemarkError): void {
-    const { metrics, clock, settings, random, metadata } = this.#options;
+    const { metrics, clock, settings, metadata } = this.#options;
     metrics.connectionsLost += 1;
     metrics.requestsInFlight -= requests.length;
-    broker.failures += 1;
     // The throttle time belonged to the failed stream, which can no longer deliver quota changes. The next answer contains a new one.
     broker.throttledUntilMs = 0;
     stuck(broker, clock.monotonicMs());
-    const pauseMs = backoffMs(settings.reconnectBackoff, broker.failures, random);
-    broker.pause.begin(clock.monotonicMs() + pauseMs, metadata.leadersLearned);
+    broker.backoff.begin(settings.reconnectBackoff, this.#options);
     metadata.doubt(broker.id);
     const refused = error.error === 'MESSAGE_TOO_LARGE' ? largestOf(requests) : undefined;
     if (refused !== undefined) {

@@ -2,14 +2,14 @@
 // sent together.
 //
 // Contract: every acknowledgement settles, at the latest when its lock expires or the response to its last request is due.
-import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { Backoff, sleep } from '@tidemark/async';
+import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { provesMetadataStale } from '../metadata/stale-metadata.ts';
-import { pause } from '../pause.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import { nameOfLocked, type LockedRecords } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
@@ -56,8 +56,8 @@ export class Acknowledger {
   readonly #waiting = new Map<string, Acknowledgement[]>();
   /** Brokers with a request in flight, or with a pause after an error. */
   readonly #busy = new Set<number>();
-  /** Consecutive failures of each broker. */
-  readonly #failures = new Map<number, number>();
+  /** By ID, for the brokers whose last request failed. */
+  readonly #backoffs = new Map<number, Backoff>();
   readonly #idleListeners = new Set<() => void>();
   readonly #closing = new AbortController();
   /** Looks for missing leaders again. */
@@ -190,12 +190,11 @@ export class Acknowledger {
   async #sendTo(leader: Leader, parts: readonly Acknowledgement[][]): Promise<void> {
     const { settings, random, clock } = this.#options;
     this.#busy.add(leader.id);
-    if (await this.#request(leader, parts)) this.#failures.delete(leader.id);
+    if (await this.#request(leader, parts)) this.#backoffs.delete(leader.id);
     else {
-      const failures = (this.#failures.get(leader.id) ?? 0) + 1;
-      this.#failures.set(leader.id, failures);
-      const pauseMs = backoffMs(settings.retryBackoff, failures, random);
-      await pause(clock, pauseMs, this.#closing.signal).catch(() => undefined);
+      const backoff = this.#backoffs.get(leader.id) ?? new Backoff(settings.retryBackoff, random);
+      this.#backoffs.set(leader.id, backoff);
+      await sleep(clock, backoff.next(), this.#closing.signal).catch(() => undefined);
     }
     this.#busy.delete(leader.id);
     this.#flush();

@@ -1,6 +1,7 @@
 // QueueConsumer: a member of a share group (KIP-932). Any number of consumers can share a partition. Each record is locked for one of them, which
 // acknowledges it.
 import process from 'node:process';
+import { settledUntil, settledWithin } from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
 import { deserializersOf } from '../consumer/consumer-record.ts';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
@@ -8,7 +9,6 @@ import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { RefusedTopics } from '../metadata/refused-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
-import { settledUntil, settledWithin } from '../pause.ts';
 import { Replies, type ReplyOptions } from '../request/replies.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';

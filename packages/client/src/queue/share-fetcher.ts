@@ -2,7 +2,8 @@
 //
 // Contract: records that the application does not take within half of their lock time, or with a `PrefetchWindow` within moments, are returned to
 // the group. Nothing is fetched then until the application asks again.
-import { backoffMs, DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { Backoff, settledWithin, sleep } from '@tidemark/async';
+import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_ANSWER_MS } from '../connection/connections.ts';
@@ -10,7 +11,6 @@ import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { provesMetadataStale } from '../metadata/stale-metadata.ts';
-import { pause, settledWithin } from '../pause.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import { Delivery, type DeliveredRecord } from './delivery.ts';
@@ -68,11 +68,11 @@ export class ShareFetcher<K, V> {
   /** The application does not ask for records. */
   #isPaused = false;
   #leaderCount = 0;
-  /** Consecutive failed requests. */
-  #failures = 0;
+  readonly #backoff: Backoff;
 
   constructor(options: ShareFetcherOptions<K, V>) {
     this.#options = options;
+    this.#backoff = new Backoff(options.settings.retryBackoff, options.random);
     this.#starts = new StartReports(options);
     this.#stopListening = options.metadata.onChange(() => this.#poll());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
@@ -214,7 +214,7 @@ export class ShareFetcher<K, V> {
     { id, address, partitions }: LeaderWithPartitions,
     wanted: { readonly maxRecords: number; readonly maxBytes: number },
   ): Promise<void> {
-    const { settings, calls, clock, random, metadata } = this.#options;
+    const { settings, calls, clock, metadata } = this.#options;
     const { groupId, maxWaitMs, isExact: exact, requestTimeoutMs } = settings;
     const memberId = this.#memberId;
     const named = partitions.map(({ topic, partition }) => {
@@ -235,7 +235,7 @@ export class ShareFetcher<K, V> {
       const answer = await calls.fetch(address, request, timeoutMs);
       const refused = errorFromDetail(answer.error);
       if (refused !== undefined) throw refused;
-      this.#failures = 0;
+      this.#backoff.reset();
       this.usedAddresses.add(address);
       this.#starts.isUrgent = answer.rateLimited;
       const { lockDurationMs: lockMs, waitedMs } = answer;
@@ -245,9 +245,7 @@ export class ShareFetcher<K, V> {
       if (!(error instanceof TidemarkError)) throw error;
       if (provesMetadataStale(error.error)) metadata.refreshSoon();
       // The heartbeats find out whether the group has removed the member.
-      this.#failures += 1;
-      const pauseMs = backoffMs(settings.retryBackoff, this.#failures, random);
-      await pause(clock, pauseMs, this.#closing.signal).catch(() => undefined);
+      await sleep(clock, this.#backoff.next(), this.#closing.signal).catch(() => undefined);
     }
   }
 

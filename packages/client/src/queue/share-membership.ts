@@ -1,13 +1,13 @@
 // A member of a share group (KIP-932): sends heartbeats and reports the partitions that the coordinator has assigned.
 //
 // Contract: a member that the coordinator has removed joins again with a new ID. Its records may already belong to others.
-import { backoffMs, TidemarkError, type Clock } from '@tidemark/core';
+import { Backoff, settledUntil, sleep } from '@tidemark/async';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { pause, settledUntil } from '../pause.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 
 export interface ShareMembershipOptions {
@@ -69,11 +69,11 @@ export class ShareMembership {
   async #run(): Promise<void> {
     const { clock, random, settings, onAssigned, onFailed, beforeRejoin } = this.#options;
     const { signal } = this.#closing;
-    let losses = 0;
+    const backoff = new Backoff(settings.retryBackoff, random);
     while (!this.#isClosing()) {
       try {
-        await pause(clock, await this.#heartbeat(signal), signal);
-        losses = 0;
+        await sleep(clock, await this.#heartbeat(signal), signal);
+        backoff.reset();
       } catch (error) {
         if (this.#isClosing()) return;
         const known = TidemarkError.wrap(error);
@@ -87,9 +87,8 @@ export class ShareMembership {
         }
         this.#memberId = newMemberId(random);
         onAssigned(this.#memberId, []);
-        losses += 1;
         if (beforeRejoin !== undefined) await settledUntil([beforeRejoin()], signal);
-        await pause(clock, backoffMs(settings.retryBackoff, losses, random), signal).catch(() => undefined);
+        await sleep(clock, backoff.next(), signal).catch(() => undefined);
       }
     }
   }

@@ -1,6 +1,6 @@
 // The admin client's settings, validated by the config table in core.
+import type { BackoffRange } from '@tidemark/async';
 import { adminConfigs } from '@tidemark/config';
-import type { BackoffRange } from '@tidemark/core';
 import type { AdminConfigOptions } from '../generated/client-config.ts';
 import { configOf } from './client-settings.ts';
 

@@ -1,4 +1,5 @@
 // The consumer's settings, validated by the config table in core.
+import type { BackoffRange } from '@tidemark/async';
 import {
   consumerConfigs,
   groupProtocolOf,
@@ -6,7 +7,7 @@ import {
   type ConsumerConfig,
   type OffsetReset,
 } from '@tidemark/config';
-import { type BackoffRange, invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
+import { invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import type { ConsumerConfigOptions } from '../generated/client-config.ts';
 import { configOf } from './client-settings.ts';
 

@@ -1,6 +1,6 @@
 // The producer's settings, validated by the config table in core.
+import type { BackoffRange } from '@tidemark/async';
 import { producerConfigs } from '@tidemark/config';
-import type { BackoffRange } from '@tidemark/core';
 import type { CompressionType } from '@tidemark/record';
 import type { ProducerConfigOptions } from '../generated/client-config.ts';
 import { configOf } from './client-settings.ts';

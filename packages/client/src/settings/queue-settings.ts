@@ -1,7 +1,8 @@
 // The settings of a queue consumer, validated by the config table in core.
+import type { BackoffRange } from '@tidemark/async';
 import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
 import { queueConsumerConfigs } from '@tidemark/config';
-import { TidemarkError, type BackoffRange } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
 import { configOf } from './client-settings.ts';
 

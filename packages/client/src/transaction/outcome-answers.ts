@@ -3,11 +3,11 @@
 // polls all brokers for questions.
 //
 // Contract: an answer that comes too late is reported and has no effect, because the coordinator accepts only the first decision.
-import { backoffMs, TidemarkError } from '@tidemark/core';
+import { backoffMs, sleep, unlessAborted } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
 import { throwFromDetail, transactionService } from '@tidemark/grpc';
 import { askEveryBroker } from '../admin/every-broker.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
-import { pause, unlessAborted } from '../pause.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { tokenOf, type OutcomeCallback, type PreparedOutcome } from './prepared-transaction.ts';
@@ -73,7 +73,7 @@ export class OutcomeAnswers {
     const { signal } = this.#closing;
     for (let pauseMs = 0; ; pauseMs = backoffMs(POLL, 1, wiring.random)) {
       try {
-        await pause(wiring.clock, pauseMs, signal);
+        await sleep(wiring.clock, pauseMs, signal);
         if (await attempt()) return;
       } catch (error) {
         if (signal.aborted) return;

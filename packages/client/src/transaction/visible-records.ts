@@ -1,13 +1,13 @@
 // Waits until consumers with `isolation.level=read_committed` can read the records of a committed transaction. The coordinator confirms a
 // commit before the partitions know about it. An open transaction of another producer may also delay these consumers.
-import { backoffMs, partitionName, TidemarkError } from '@tidemark/core';
+import { retryOnThrow } from '@tidemark/async';
+import { partitionName, TidemarkError } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { lookUpOffsets } from '../metadata/offset-lookup.ts';
-import { pause } from '../pause.ts';
-import { TransactionNotVisible } from './transaction-errors.ts';
-import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { TransactionNotVisible } from './transaction-errors.ts';
 
 interface StoredRecord extends TopicPartition {
   readonly offset: number;
@@ -42,16 +42,13 @@ export class VisibleRecords {
     const { clock, random } = this.#wiring;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let hidden = [...this.#last.values()];
-    for (let attempt = 1; hidden.length > 0; attempt++) {
+    if (hidden.length === 0) return;
+    const isRetriable = (error: unknown): boolean => error instanceof TransactionNotVisible;
+    await retryOnThrow(clock, { ...LOOK_AGAIN, random, deadlineMs, isRetriable }, async () => {
       hidden = await this.#hidden(hidden, Math.max(1, deadlineMs - clock.monotonicMs()));
-      if (hidden.length === 0) return;
-      const pauseMs = backoffMs(LOOK_AGAIN, attempt, random);
-      if (clock.monotonicMs() + pauseMs >= deadlineMs) {
-        const names = hidden.map(({ topic, partition }) => partitionName(topic, partition));
-        throw new TransactionNotVisible(names, timeoutMs);
-      }
-      await pause(clock, pauseMs);
-    }
+      const names = hidden.map(({ topic, partition }) => partitionName(topic, partition));
+      if (names.length > 0) throw new TransactionNotVisible(names, timeoutMs);
+    });
   }
 
   async #hidden(records: readonly StoredRecord[], timeoutMs: number): Promise<StoredRecord[]> {

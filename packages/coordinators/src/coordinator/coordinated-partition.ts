@@ -4,7 +4,7 @@
 // Contract: created when the leadership begins; `end` is the last call. Requests are served only after all loaded records are committed,
 // and only while the controllers are reachable. Every request gets a response.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import {
   partitionName,
   failure,
@@ -34,7 +34,7 @@ const ABANDONED = failure('REQUEST_TIMED_OUT', 'the client has disconnected');
 
 export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatcher {
   protected readonly options: CoordinatedPartitionOptions;
-  protected readonly pauses: Pauses;
+  protected readonly sleeper: Sleeper;
   readonly #shard: Shard<T>;
   readonly #parked = new ParkedRequests();
   readonly #turns: CoordinatorTurns<T>;
@@ -47,7 +47,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
 
   constructor(options: CoordinatedPartitionOptions, shard: Shard<T>) {
     this.options = options;
-    this.pauses = new Pauses(options.clock);
+    this.sleeper = new Sleeper(options.clock);
     this.#shard = shard;
     this.#turns = new CoordinatorTurns({
       ...options,
@@ -86,7 +86,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     if (this.#state === 'over') return;
     this.#state = 'over';
     this.options.partition.unwatch(this);
-    this.pauses.close();
+    this.sleeper.close();
     this.#turns.resign();
   }
 
@@ -185,7 +185,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     for (;;) {
       if (this.refusal() !== undefined) return false;
       if (this.uncommittedBytes >= limits.maxUncommittedBytes) {
-        await this.pauses.wait(limits.retryMs);
+        await this.sleeper.sleep(limits.retryMs);
         continue;
       }
       let outcome = 'failed' as Outcome;
@@ -201,7 +201,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
         onError(cause, `writing to ${this.name}`);
         return false;
       } else if (outcome !== 'written') return outcome === 'nothing';
-      await this.pauses.wait(0);
+      await this.sleeper.sleep(0);
     }
   }
 
@@ -210,7 +210,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     // Tells the state about the high watermark after each chunk, even if it has not moved, so that it keeps a single version of records
     // below it.
     const onChunk = (): void => this.#turns.committed(partition.highWatermark);
-    const failed = await loadPartition(this.options, this.#shard, this.pauses, onChunk);
+    const failed = await loadPartition(this.options, this.#shard, this.sleeper, onChunk);
     if (this.#state === 'over') return;
     if (failed !== undefined) {
       this.#fail(failed);

@@ -1,9 +1,9 @@
 // Reads a partition of an internal topic up to the start of this leadership and replays it into its shard. Reads in chunks and yields after
 // each, so that a large partition does not block other work. Contract: resolves when everything is replayed, or with a permanent error.
-// Temporary read errors are retried. Nothing is replayed after `pauses` is closed. If the shard allows it, only the last record of each key is
+// Temporary read errors are retried. Nothing is replayed after `sleeper` is closed. If the shard allows it, only the last record of each key is
 // replayed, after everything was read.
 
-import type { Pauses } from '@tidemark/async';
+import type { Sleeper } from '@tidemark/async';
 import {
   partitionName,
   failure,
@@ -31,11 +31,11 @@ type Take = (record: StoredRecord) => Failure | undefined;
 export async function loadPartition<T extends ShardTypes>(
   { partition, leading, codecs, limits, onError }: CoordinatedPartitionOptions,
   shard: Shard<T>,
-  pauses: Pauses,
+  sleeper: Sleeper,
   onChunk: () => void,
 ): Promise<Failure | undefined> {
   const { log } = partition;
-  const isOver = (): boolean => pauses.isClosed;
+  const isOver = (): boolean => sleeper.isClosed;
   const name = partitionName(partition.topic, partition.index);
   const endOffset = leading.epochStartOffset;
   const cursor = new RecordCursor({ codecs });
@@ -56,7 +56,7 @@ export async function loadPartition<T extends ShardTypes>(
     if (isFailure(read)) {
       if (read.error === 'CORRUPT_MESSAGE') return read;
       onError(read, `loading ${name}`);
-      await pauses.wait(limits.retryMs);
+      await sleeper.sleep(limits.retryMs);
       // Records at this offset may have been removed in the meantime.
       offset = Math.max(offset, log.logStartOffset) as Offset;
       continue;
@@ -69,7 +69,7 @@ export async function loadPartition<T extends ShardTypes>(
     }
     offset = read.nextOffset;
     onChunk();
-    await pauses.wait(0);
+    await sleeper.sleep(0);
   }
   let replayedBytes = 0;
   for (const record of latest?.records ?? []) {
@@ -79,7 +79,7 @@ export async function loadPartition<T extends ShardTypes>(
     replayedBytes += record.value?.length ?? 0;
     if (replayedBytes < limits.loadChunkBytes) continue;
     replayedBytes = 0;
-    await pauses.wait(0);
+    await sleeper.sleep(0);
   }
   return undefined;
 }

@@ -1,11 +1,11 @@
 // Deleted topics that still have offsets in a `__consumer_offsets` partition. Contract: removes the offsets of one topic after another,
 // with retries. Offsets of a new topic with the same name are kept, because topics are identified by id.
 
-import type { Pauses } from '@tidemark/async';
+import type { Sleeper } from '@tidemark/async';
 import type { DeletedTopic } from '@tidemark/group';
 
 export interface DeletedTopicsOptions {
-  readonly pauses: Pauses;
+  readonly sleeper: Sleeper;
   readonly retryMs: number;
   /** Whether the partition is served and writable. */
   readonly isActive: () => boolean;
@@ -56,7 +56,7 @@ export class DeletedTopics {
   }
 
   async #forgetThem(): Promise<void> {
-    const { pauses, retryMs, isActive, forget, endOffset, highWatermark } = this.#options;
+    const { sleeper, retryMs, isActive, forget, endOffset, highWatermark } = this.#options;
     try {
       while (isActive() && this.#topics.size > 0) {
         const [next] = this.#topics;
@@ -67,7 +67,7 @@ export class DeletedTopics {
           this.#topics.delete(key);
           for (const [each, end] of this.#written) if (end <= highWatermark()) this.#written.delete(each);
           this.#written.set(topic, endOffset());
-        } else await pauses.wait(retryMs);
+        } else await sleeper.sleep(retryMs);
       }
     } finally {
       // Reset in the same turn in which the loop ended, so that a topic added in the next turn restarts it.

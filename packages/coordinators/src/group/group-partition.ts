@@ -56,7 +56,7 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     this.#settings = settings;
     this.#image = image;
     this.#deletedTopics = new DeletedTopics({
-      pauses: this.pauses,
+      sleeper: this.sleeper,
       retryMs: options.limits.retryMs,
       isActive: () => this.state === 'active',
       forget: (topic) => this.#remove((time, max) => shard.topicDeleted(topic, time, max)),
@@ -68,7 +68,7 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
       shard,
       image,
       ports: sharePorts,
-      pauses: this.pauses,
+      sleeper: this.sleeper,
       onFatal: options.onFatal,
       isActive: () => this.state === 'active',
       submit: (request) => this.submit(request).answer,

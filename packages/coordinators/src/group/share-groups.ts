@@ -1,7 +1,7 @@
 // What the share groups of one `__consumer_offsets` partition need from other brokers: share states are created before members get partitions,
 // and deleted with the group.
 
-import type { Pauses } from '@tidemark/async';
+import type { Sleeper } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import type { DeleteGroupRequest, GroupId, GroupShard, SharedTopic } from '@tidemark/group';
@@ -43,7 +43,7 @@ export interface SharePorts {
 export interface ShareGroupsOptions {
   readonly shard: GroupShard;
   readonly ports: SharePorts;
-  readonly pauses: Pauses;
+  readonly sleeper: Sleeper;
   readonly image: () => MetadataImage;
   readonly isActive: () => boolean;
   readonly submit: (
@@ -81,13 +81,13 @@ export class ShareGroups {
    * meanwhile. If the coordinator stops halfway, the states can be deleted again.
    */
   async deleteStates(groupId: GroupId, topicIds?: ReadonlySet<TopicId>): Promise<GroupResponse> {
-    const { submit, ports, pauses, isActive } = this.#options;
+    const { submit, ports, sleeper, isActive } = this.#options;
     const partitions = this.#partitionsOf(groupId).filter(({ topicId }) => topicIds?.has(topicId) ?? true);
     const change = { type: 'changeShares', groupId, partitions } as const;
     const marked = await submit({ ...change, change: 'deleting' });
     if (!marked.ok) return marked;
     // States that are just being created would stay.
-    while (this.#initializer.isRunning(groupId) && isActive()) await pauses.wait(RETRY_MS);
+    while (this.#initializer.isRunning(groupId) && isActive()) await sleeper.sleep(RETRY_MS);
     const results = await Promise.all(
       partitions.flatMap(({ topicId, partitions: indexes }) =>
         indexes.map((index) => ports.delete({ groupId, topicId, partition: index as PartitionIndex })),

@@ -1,7 +1,7 @@
 // Creates the share states that share groups wait for, and then tells the groups. Contract: groups do not wait for each other, and partitions
 // that fail are tried again until they are deleted or this broker stops coordinating the group.
 
-import { RetryPause, type Pauses } from '@tidemark/async';
+import { Backoff, type Sleeper } from '@tidemark/async';
 import type { Failure, PartitionIndex } from '@tidemark/core';
 import type { GroupId, SharedTopic, UninitializedShare, UninitializedShares } from '@tidemark/group';
 import type { SharePlace } from './share-states.ts';
@@ -10,7 +10,7 @@ export type UninitializedPartition = Omit<UninitializedShare, 'partition'> &
   SharePlace & { readonly stateEpoch: number };
 
 export interface ShareInitializerOptions {
-  readonly pauses: Pauses;
+  readonly sleeper: Sleeper;
   /** Delay before the second attempt, in ms. It doubles with each further one, up to `MAX_RETRY_MS`. */
   readonly retryMs: number;
   /** Whether the partition is served and writable. */
@@ -55,9 +55,9 @@ export class ShareInitializer {
   }
 
   async #initialize(groupId: GroupId): Promise<void> {
-    const { pauses, retryMs, isActive, uninitialized, initialize, report } = this.#options;
+    const { sleeper, retryMs, isActive, uninitialized, initialize, report } = this.#options;
     try {
-      const pause = new RetryPause(pauses, { firstMs: retryMs, maxMs: MAX_RETRY_MS });
+      const backoff = new Backoff({ firstMs: retryMs, maxMs: MAX_RETRY_MS });
       while (isActive()) {
         const [shares] = uninitialized(groupId);
         if (shares === undefined) return;
@@ -72,7 +72,7 @@ export class ShareInitializer {
           return { topicId, topic, partitions: [partition] };
         });
         const isReported = ready.length > 0 && (await report(groupId, topics)).ok;
-        if (!isReported || ready.length < partitions.length) await pause.wait();
+        if (!isReported || ready.length < partitions.length) await sleeper.sleep(backoff.next());
       }
     } finally {
       // Reset in the same turn in which the loop ended, so that a later commit starts it again.

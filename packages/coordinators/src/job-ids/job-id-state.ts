@@ -3,7 +3,7 @@
 //
 // Contract: one instance per leadership. Calls are carried out in order. They retry until the leadership ends.
 
-import type { Pauses } from '@tidemark/async';
+import type { Sleeper } from '@tidemark/async';
 import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
 import {
   allBatches,
@@ -26,19 +26,19 @@ export class JobIdState {
   readonly #leaderEpoch: number;
   readonly #id: SharePartitionId;
   readonly #states: JobIdStates;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   /** The cancellations that share the next write. */
   readonly #unwritten = new Set<number>();
   #nextWrite: Promise<Failure | undefined> | undefined;
   #state: ShareSnapshot | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(partition: Partition, states: JobIdStates, pauses: Pauses) {
+  constructor(partition: Partition, states: JobIdStates, sleeper: Sleeper) {
     this.#partition = partition;
     this.#leaderEpoch = partition.leaderEpoch;
     this.#id = { groupId: JOB_ID_STATE_GROUP, topicId: partition.topicId, partition: partition.index };
     this.#states = states;
-    this.#pauses = pauses;
+    this.#sleeper = sleeper;
   }
 
   /** No job before this offset holds an ID, except delayed ones. Only after `open`. */
@@ -115,7 +115,7 @@ export class JobIdState {
 
   async #read(): Promise<ShareSnapshot | Failure> {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
-    const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#pauses);
+    const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
     if (isFailure(state)) return state;
     const batches = [...allBatches(state)].filter((batch) => batch.state !== 'available');
     return { ...state, batches };
@@ -124,7 +124,7 @@ export class JobIdState {
   async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {
     const state = this.#state!;
     const change = { startOffset, completeCount: 0, batches };
-    const failed = await this.#states.write(this.#id, state, change, this.#pauses);
+    const failed = await this.#states.write(this.#id, state, change, this.#sleeper);
     if (failed !== undefined) return failed;
     this.#state = { ...state, startOffset, batches: mergeBatches(state.batches, batches, startOffset) };
     return undefined;

@@ -6,7 +6,7 @@
 //
 // Contract: partitions whose IDs are not used cost nothing.
 
-import { Pauses, RetryPause } from '@tidemark/async';
+import { Backoff, retry, Sleeper } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
 import { levelTooLow } from '@tidemark/controller';
 import {
@@ -50,7 +50,7 @@ export interface JobIdsOptions extends CallContext, PartitionJobsOptions {
 }
 
 interface Leadership {
-  readonly pauses: Pauses;
+  readonly sleeper: Sleeper;
   readonly state: JobIdState;
   /** The IDs of each claim. An ID is removed when another claim wins it. */
   readonly claims: Set<Set<string>>;
@@ -87,7 +87,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   ended(partition: Partition): void {
     const led = this.#led.get(partition);
     this.#led.delete(partition);
-    led?.pauses.close();
+    led?.sleeper.close();
     led?.jobs?.close();
   }
 
@@ -133,7 +133,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const startedMs = clock.monotonicMs();
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
-    const backoff = new RetryPause(led.pauses, RETRY);
+    const backoff = new Backoff(RETRY);
     for (;;) {
       const claimed = new Set(request.ids.values());
       let error: Failure;
@@ -151,8 +151,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
         const name = partitionName(partition.topic, partition.index);
         return failure('REQUEST_TIMED_OUT', `the job IDs for ${name} could not be checked: ${error.message}`);
       }
-      await backoff.wait();
-      if (led.pauses.isClosed) return movedError(partition);
+      await led.sleeper.sleep(backoff.next());
+      if (led.sleeper.isClosed) return movedError(partition);
     }
   }
 
@@ -176,7 +176,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       return this.#versionOf(partition) === version ? undefined : movedError(partition);
     };
     const found =
-      this.checkIds(partition, [id]) ?? led.pauses.retry({ ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
+      this.checkIds(partition, [id]) ?? retry(led.sleeper, { ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
     return found instanceof Promise ? found.then(retriable) : found;
   }
 
@@ -360,9 +360,9 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     if (error !== undefined) return error;
     let led = this.#led.get(partition);
     if (led === undefined) {
-      const pauses = new Pauses(this.#options.clock);
-      const state = new JobIdState(partition, this.#options.states, pauses);
-      led = { pauses, state, claims: new Set(), jobs: undefined };
+      const sleeper = new Sleeper(this.#options.clock);
+      const state = new JobIdState(partition, this.#options.states, sleeper);
+      led = { sleeper, state, claims: new Set(), jobs: undefined };
       this.#led.set(partition, led);
     }
     return led;

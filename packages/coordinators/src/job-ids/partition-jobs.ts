@@ -3,7 +3,7 @@
 //
 // Contract: after `isClosed`, the index is empty, and another instance has to be created.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure, type Offset, type TopicName } from '@tidemark/core';
 import {
   batchBaseOffset,
@@ -58,7 +58,7 @@ export class PartitionJobs {
   readonly #partition: Partition;
   readonly #state: JobIdState;
   readonly #options: PartitionJobsOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   /** The effects of appends during the load. */
   #deferred: (() => void)[] | undefined = [];
 
@@ -66,7 +66,7 @@ export class PartitionJobs {
     this.#partition = partition;
     this.#state = state;
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.index = new JobIndex(partition.topic, options.memory);
     partition.onAppend = (bytes, batches, appended) => this.#appended(bytes, batches, appended);
     this.loaded = this.#load(partition.log.nextOffset).then((failed) => {
@@ -78,7 +78,7 @@ export class PartitionJobs {
   }
 
   get isClosed(): boolean {
-    return this.#pauses.isClosed;
+    return this.#sleeper.isClosed;
   }
 
   get isLoaded(): boolean {
@@ -87,7 +87,7 @@ export class PartitionJobs {
 
   close(): void {
     if (!this.isClosed) this.#partition.onAppend = undefined;
-    this.#pauses.close();
+    this.#sleeper.close();
     this.index.clear();
   }
 
@@ -271,7 +271,7 @@ export class PartitionJobs {
     };
     for (let next = this.#state.startOffset; next < endOffset;) {
       // Lets other work continue, and waits until the high watermark has reached the end.
-      await this.#pauses.wait(next < partition.highWatermark ? 0 : POLL_MS);
+      await this.#sleeper.sleep(next < partition.highWatermark ? 0 : POLL_MS);
       if (this.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the job IDs are loaded again');
       const read = await readPartition(partition, {
         offset: Math.max(next, log.logStartOffset) as Offset,
@@ -320,7 +320,7 @@ export class PartitionJobs {
 
   /** Resolves with false after `close`. */
   async #pause(ms: number): Promise<boolean> {
-    await this.#pauses.wait(ms);
+    await this.#sleeper.sleep(ms);
     return !this.isClosed;
   }
 }

@@ -3,7 +3,7 @@
 // Contract: a dead letter is closed once. Requests take turns, and each reads all earlier closures before it appends its own. A resend is decided by its
 // closure. Its copies are then written until they are stored, also by a later leader.
 
-import { Pauses } from '@tidemark/async';
+import { retry, Sleeper } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -111,7 +111,7 @@ export class DeadLetterIndex {
   readonly #groupId: string;
   readonly #options: DeadLetterIndexOptions;
   readonly #scan: DeadLetterScan;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   /** The pending resends that this leader has begun, by the offsets of their closures. True when the copies are stored. */
   readonly #resends = new Map<number, boolean>();
   /** Producers that this broker has acquired, by their IDs. */
@@ -123,7 +123,7 @@ export class DeadLetterIndex {
     this.#groupId = groupId;
     this.#options = options;
     this.#scan = new DeadLetterScan(partition, groupId, options.clock, options.codecs);
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   get topicId(): string {
@@ -174,11 +174,13 @@ export class DeadLetterIndex {
   /** Continues the resends of former leaders. Their clients may be gone, so this cannot wait for a request. */
   async resume(): Promise<void> {
     const { clock } = this.#options;
-    await this.#pauses.retry(RETRY, () => this.#inTurn(() => this.#readAll(clock.monotonicMs() + RESUME_MS)));
+    await retry(this.#sleeper, RETRY, () =>
+      this.#inTurn(() => this.#readAll(clock.monotonicMs() + RESUME_MS)),
+    );
   }
 
   end(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   async #close(request: CloseRequest, deadlineMs: number): Promise<ClosedDeadLetters | Failure> {
@@ -329,15 +331,15 @@ export class DeadLetterIndex {
     const { producers, onError } = this.#options;
     const { producer } = resend;
     const doing = `resending dead letters of ${this.#partition.log.name}, which is retried`;
-    const policy = { ...RETRY, onError: (error: Failure) => onError(error, doing) };
+    const policy = { ...RETRY, onPersistentError: (error: Failure) => onError(error, doing) };
     this.#resends.set(offset, false);
-    if ((await this.#pauses.retry(policy, () => this.#writeCopies(resend))) !== undefined) return;
+    if ((await retry(this.#sleeper, policy, () => this.#writeCopies(resend))) !== undefined) return;
     this.#resends.set(offset, true);
     if (this.#acquired.get(producer.producerId)?.producerEpoch === producer.producerEpoch) {
       this.#acquired.delete(producer.producerId);
       producers.release(producer);
     }
-    await this.#pauses.retry(policy, () => this.#append({ type: 'completion', offset }, producer));
+    await retry(this.#sleeper, policy, () => this.#append({ type: 'completion', offset }, producer));
   }
 
   async #writeCopies({ closure, producer }: PendingResend): Promise<Failure | undefined> {
@@ -360,7 +362,7 @@ export class DeadLetterIndex {
       if (this.#ended !== undefined) return this.#ended;
       if (this.#options.clock.monotonicMs() >= deadlineMs)
         return failure('REQUEST_TIMED_OUT', `${problem} yet`);
-      await this.#pauses.wait(POLL_MS);
+      await this.#sleeper.sleep(POLL_MS);
     }
     return undefined;
   }
@@ -372,7 +374,7 @@ export class DeadLetterIndex {
   }
 
   get #ended(): Failure | undefined {
-    if (!this.#pauses.isClosed) return undefined;
+    if (!this.#sleeper.isClosed) return undefined;
     return failure(
       'NOT_LEADER_OR_FOLLOWER',
       `this broker does not lead ${this.#partition.log.name} any more`,

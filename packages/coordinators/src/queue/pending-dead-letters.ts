@@ -3,8 +3,8 @@
 // Contract: a record is finished when its dead letter is stored. A dead letter that its topic rejects is set aside and retried later, so that the
 // others do not wait for it. While the topic takes none at all, all of them wait.
 
-import { RetryPause, type Pauses } from '@tidemark/async';
-import { backoffMs, failure, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
+import { Backoff, type Sleeper } from '@tidemark/async';
+import { failure, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
 import type { DeadLetter, SharePartition } from '@tidemark/queue';
 import type { Unwritten } from '@tidemark/replica';
 import { originName, type DeadLetterOrigin } from './dead-letter-batches.ts';
@@ -20,7 +20,7 @@ export interface PendingDeadLettersOptions {
   /** Resolves when the state of the records is stored. */
   readonly stored: () => Promise<Failure | undefined>;
   /** Closed when this broker does not serve the share partition any more. */
-  readonly pauses: Pauses;
+  readonly sleeper: Sleeper;
   /** Called when dead letters are paused, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
@@ -59,7 +59,7 @@ export class PendingDeadLetters {
   #due: DeadLetter[] = [];
   #rejection: Failure | undefined;
   /** Number of times that rejected dead letters were retried, since there were none. */
-  #rounds = 0;
+  readonly #roundBackoff = new Backoff(RETRY_REJECTED);
   /** The time spent on attempts with a rejection since the last round was scheduled, in ms. */
   #rejectingMs = 0;
   #isRoundScheduled = false;
@@ -84,8 +84,8 @@ export class PendingDeadLetters {
   }
 
   async #run(): Promise<void> {
-    const { records, stored, pauses } = this.#options;
-    while (!pauses.isClosed) {
+    const { records, stored, sleeper } = this.#options;
+    while (!sleeper.isClosed) {
       const added = records.takeDeadLetters();
       const letters = added.length > 0 ? added : this.#due.splice(-1);
       if (letters.length === 0) break;
@@ -94,15 +94,18 @@ export class PendingDeadLetters {
       await this.#write([...letters].sort((one, other) => one.firstOffset - other.firstOffset));
       void stored();
     }
-    if (this.#rejected.length === 0) [this.#rejection, this.#rounds] = [undefined, 0];
+    if (this.#rejected.length === 0) {
+      this.#rejection = undefined;
+      this.#roundBackoff.reset();
+    }
     this.#isRunning = false;
   }
 
   /** `letters` are in offset order. The records between them may be dead, too, but are not written. */
   async #write(letters: readonly DeadLetter[]): Promise<void> {
-    const { records, origin, writer, pauses, clock } = this.#options;
-    let pause = new RetryPause(pauses, RETRY);
-    for (let at = 0, next = 0; at < letters.length && !pauses.isClosed;) {
+    const { records, origin, writer, sleeper, clock } = this.#options;
+    const backoff = new Backoff(RETRY);
+    for (let at = 0, next = 0; at < letters.length && !sleeper.isClosed;) {
       const first = letters[at]!;
       // Records before the start offset were deleted in the meantime.
       next = Math.max(next, first.firstOffset, records.startOffset);
@@ -133,24 +136,25 @@ export class PendingDeadLetters {
           break;
         }
         next = lastOffset + 1;
-        pause = new RetryPause(pauses, RETRY);
+        backoff.reset();
         this.#blocked = undefined;
       }
       if (hasRejection) this.#rejectingMs += clock.monotonicMs() - startedMs;
-      if (unwritten !== undefined) await this.#wait(unwritten, pause);
+      if (unwritten !== undefined) await this.#wait(unwritten, backoff);
       // A rejection needs no I/O, so a series of them would block the event loop.
-      else if (hasRejection) await pauses.wait(0);
+      else if (hasRejection) await sleeper.sleep(0);
     }
     this.#blocked = undefined;
   }
 
-  #wait(unwritten: Unwritten, pause: RetryPause): Promise<void> {
-    if (unwritten.type !== 'retriable' || pause.isLongest) {
+  #wait(unwritten: Unwritten, backoff: Backoff): Promise<void> {
+    if (unwritten.type !== 'retriable' || backoff.isAtMax) {
       this.#blocked = unwritten.type === 'throttled' ? THROTTLED : unwritten.error;
       this.#log(this.#blocked, 'they are paused');
     }
-    if (unwritten.type !== 'throttled') return pause.wait();
-    return this.#options.pauses.wait(Math.min(unwritten.throttleMs, RETRY.maxMs));
+    const delayMs =
+      unwritten.type === 'throttled' ? Math.min(unwritten.throttleMs, RETRY.maxMs) : backoff.next();
+    return this.#options.sleeper.sleep(delayMs);
   }
 
   #setAside(letter: DeadLetter, offset: number, error: Failure): void {
@@ -169,10 +173,10 @@ export class PendingDeadLetters {
   }
 
   async #retryRejected(): Promise<void> {
-    const { pauses } = this.#options;
+    const { sleeper } = this.#options;
     this.#isRoundScheduled = true;
-    await pauses.wait(backoffMs(RETRY_REJECTED, ++this.#rounds, () => 0.5));
-    await pauses.wait(Math.min(REJECTED_WAIT_FACTOR * this.#rejectingMs, MAX_REJECTED_WAIT_MS));
+    await sleeper.sleep(this.#roundBackoff.next());
+    await sleeper.sleep(Math.min(REJECTED_WAIT_FACTOR * this.#rejectingMs, MAX_REJECTED_WAIT_MS));
     this.#isRoundScheduled = false;
     this.#rejectingMs = 0;
     this.#due = [...this.#rejected.reverse(), ...this.#due];
@@ -190,7 +194,7 @@ export class PendingDeadLetters {
 
   /** A method, so that the flag is read again after every await. */
   #isClosed(): boolean {
-    return this.#options.pauses.isClosed;
+    return this.#options.sleeper.isClosed;
   }
 }
 

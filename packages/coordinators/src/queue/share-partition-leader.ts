@@ -3,7 +3,7 @@
 //
 // Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be created.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import {
   DeadlineTimer,
   failure,
@@ -53,7 +53,7 @@ const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: I
 
 export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   readonly #reader: RecordReader;
   readonly #gate: DeliveryGate;
   readonly #timer: DeadlineTimer;
@@ -87,7 +87,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   constructor(options: SharePartitionLeaderOptions) {
     const { clock, onFatal } = options;
     this.#options = options;
-    this.#pauses = new Pauses(clock);
+    this.#sleeper = new Sleeper(clock);
     this.#reader = new RecordReader({ ...options, settings: () => this.#groupSettings });
     this.#gate = new DeliveryGate({
       ...options,
@@ -257,7 +257,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#isActivating = true;
     await this.#loaded;
     while (this.#ended === undefined && (await this.#inTurn(() => this.#inspect('findExpiring'))))
-      await this.#pauses.wait(1);
+      await this.#sleeper.sleep(1);
     this.#isActivating = false;
   }
 
@@ -286,11 +286,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     records.settings = this.#settings;
     while (!records.isInspected && clock.monotonicMs() < deadlineMs && this.#ended === undefined) {
       if (!(await this.#inTurn(() => this.#inspect('inspectAgain')))) break;
-      await this.#pauses.wait(1);
+      await this.#sleeper.sleep(1);
     }
     // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
     for (let waits = 0; waits < 10 && records.status.dead > 0 && !this.pausedDeadLetters; waits++) {
-      await this.#pauses.wait(10);
+      await this.#sleeper.sleep(10);
     }
     const hasPausedDeadLetters = this.pausedDeadLetters !== undefined;
     return this.ended ?? { ok: true, records, settings: this.#groupSettings, hasPausedDeadLetters };
@@ -413,7 +413,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#ended !== undefined) return;
     this.#ended = why;
     this.#options.partition.unwatch(this);
-    this.#pauses.close();
+    this.#sleeper.close();
     this.#timer.cancel();
     this.#gate.close();
     for (const answer of this.#unanswered.splice(0)) answer(why);
@@ -446,7 +446,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   async #load(): Promise<Failure | undefined> {
     const { id, partition, leading, states, deadLetters, onFatal } = this.#options;
-    const state = await states.read(id, leading.leaderEpoch, this.#pauses);
+    const state = await states.read(id, leading.leaderEpoch, this.#sleeper);
     if (this.#ended !== undefined) return this.#ended;
     if (isFailure(state)) {
       this.end(state);
@@ -455,7 +455,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     // Writes need only the epochs.
     this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
     const change = changeAtStart(state, partition.highWatermark, partition.log.logEndOffset);
-    const failed = change && (await states.write(id, state, change, this.#pauses));
+    const failed = change && (await states.write(id, state, change, this.#sleeper));
     const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
     if (isFailure(cancelled)) this.end(cancelled);
     if (isFailure(cancelled) || this.ended !== undefined) return this.ended;
@@ -467,7 +467,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#deadLetters = new PendingDeadLetters({
       records: this.#records,
       origin: { groupId: id.groupId, partition },
-      pauses: this.#pauses,
+      sleeper: this.#sleeper,
       writer: deadLetters,
       onFatal,
       topic: () => this.#deadLetterTopic,
@@ -498,7 +498,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** An operator may have changed the offsets of the group since the state was loaded. */
   async #checkState(): Promise<Failure | undefined> {
     const { id, states } = this.#options;
-    const state = await states.committed(id, this.#pauses);
+    const state = await states.committed(id, this.#sleeper);
     if (this.#ended !== undefined) return this.#ended;
     const known = this.#state!;
     const isSame =
@@ -621,7 +621,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       }
       const answers = this.#unanswered;
       this.#unanswered = [];
-      const failed = change && (await states.write(id, this.#state!, change, this.#pauses));
+      const failed = change && (await states.write(id, this.#state!, change, this.#sleeper));
       if (failed !== undefined) this.end(failed);
       for (const answer of answers) answer(failed && this.#ended);
       if (redelivered.length > 0) this.end(RELOADING);

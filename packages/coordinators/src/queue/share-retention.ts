@@ -4,7 +4,7 @@
 // Contract: the leader reads the stored start offsets of the groups before it removes records, and keeps everything while it does not know them. A
 // resend can move a start offset back, so followers apply no retention themselves: they follow the log start offset of the leader.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import type { Partition, Removal, RetentionHolder } from '@tidemark/replica';
 import type { ShareStates } from './share-states.ts';
@@ -44,12 +44,12 @@ const NOT_STARTED = failure('RESOURCE_NOT_FOUND', 'no worker of the group has st
 export class ShareRetention implements RetentionHolder {
   readonly name = 'records that a share group has not finished';
   readonly #options: ShareRetentionOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   readonly #led = new WeakMap<Partition, LedPartition>();
 
   constructor(options: ShareRetentionOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   neededFrom(partition: Partition, from: Offset, removal: Removal): number {
@@ -140,7 +140,7 @@ export class ShareRetention implements RetentionHolder {
     return Promise.all(
       settings.retentionGroups.map(async (groupId) => {
         const id = { groupId, topicId, partition: index };
-        const state = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#pauses, 0);
+        const state = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#sleeper, 0);
         if (isFailure(state)) {
           led.startOffsets.delete(groupId);
           return [groupId, state.error === NOT_STARTED.error ? NOT_STARTED : state] as const;

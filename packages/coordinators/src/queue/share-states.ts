@@ -3,7 +3,7 @@
 // Contract: errors that pass are retried. `initialize`, `delete` and `summary` give up after `GIVE_UP_MS`. The leader of a partition retries
 // until its leadership ends.
 
-import { Pauses } from '@tidemark/async';
+import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { byteString, listOf, MalformedRecord, struct, trailing, type FieldCodec } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
 import { failure, isFailure, SHARE_STATE_TOPIC, type Failure } from '@tidemark/core';
@@ -47,7 +47,11 @@ export interface ShareStateSummary {
 
 const TIMEOUT_MS = 5_000;
 const GIVE_UP_MS = 15_000;
-const RETRY = { firstMs: 10, maxMs: 500, errors: RETRIABLE_AT_COORDINATOR };
+const RETRY: RetryPolicy = {
+  firstMs: 10,
+  maxMs: 500,
+  isRetriable: ({ error }) => RETRIABLE_AT_COORDINATOR.has(error),
+};
 
 const WRITES = ['initialize', 'write', 'delete'] as const;
 type Write = (typeof WRITES)[number];
@@ -118,11 +122,11 @@ export class ShareStates {
   readonly #options: ShareStatesOptions;
   readonly #writes: BrokerCalls<StateMessage<Write>, undefined>;
   readonly #reads: BrokerCalls<ReadMessage, ReadMessage>;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
 
   constructor(options: ShareStatesOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.#writes = batchedCalls(options, {
       kind: requestKinds.shareStateWrites,
       timeoutMs: TIMEOUT_MS,
@@ -154,7 +158,7 @@ export class ShareStates {
     return call(
       this.#writes,
       { type: 'initialize', id, state: { ...EMPTY, stateEpoch, startOffset } },
-      this.#pauses,
+      this.#sleeper,
       GIVE_UP_MS,
     );
   }
@@ -167,51 +171,51 @@ export class ShareStates {
   /** Succeeds also if there is no state. */
   delete(id: SharePartitionId): Promise<Failure | undefined> {
     if (this.isEmpty) return Promise.resolve(undefined);
-    return call(this.#writes, { type: 'delete', id, state: EMPTY }, this.#pauses, GIVE_UP_MS);
+    return call(this.#writes, { type: 'delete', id, state: EMPTY }, this.#sleeper, GIVE_UP_MS);
   }
 
   /** The committed offsets of the group. RESOURCE_NOT_FOUND if it does not consume the partition. */
   async summary(id: SharePartitionId): Promise<ShareStateSummary | Failure> {
-    const state = await this.committed(id, this.#pauses, GIVE_UP_MS);
+    const state = await this.committed(id, this.#sleeper, GIVE_UP_MS);
     if (isFailure(state)) return state;
     const { stateEpoch, leaderEpoch, startOffset, completeCount } = state;
     return { ok: true, stateEpoch, leaderEpoch, startOffset, completeCount };
   }
 
-  /** The committed state without its pages. Retries until `pauses` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /** The committed state without its pages. Retries until `sleeper` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
   async committed(
     id: SharePartitionId,
-    pauses: Pauses,
+    sleeper: Sleeper,
     giveUpMs = Infinity,
   ): Promise<ShareSnapshot | Failure> {
     const message: ReadMessage = { type: 'summary', id, state: EMPTY };
-    const answer = await call(this.#reads, message, pauses, giveUpMs);
+    const answer = await call(this.#reads, message, sleeper, giveUpMs);
     return isFailure(answer) ? answer : answer.state;
   }
 
-  /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `pauses` is closed. */
+  /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `sleeper` is closed. */
   async read(
     id: SharePartitionId,
     leaderEpoch: number,
-    pauses: Pauses,
+    sleeper: Sleeper,
   ): Promise<(PagedState & ShareSnapshot) | Failure> {
     const message: ReadMessage = { type: 'read', id, state: { ...EMPTY, leaderEpoch } };
-    const answer = await call(this.#reads, message, pauses, Infinity);
+    const answer = await call(this.#reads, message, sleeper, Infinity);
     return isFailure(answer) ? answer : { ...answer.state, leaderEpoch };
   }
 
-  /** `state` is what the leader has read. Retries until `pauses` is closed. After an error, a part of a large change may be stored. */
+  /** `state` is what the leader has read. Retries until `sleeper` is closed. After an error, a part of a large change may be stored. */
   async write(
     id: SharePartitionId,
     state: ShareSnapshot,
     change: ShareStateChange,
-    pauses: Pauses,
+    sleeper: Sleeper,
   ): Promise<Failure | undefined> {
     for (const part of partsOf(change)) {
       const failed = await call(
         this.#writes,
         { type: 'write', id, state: { ...state, ...part } },
-        pauses,
+        sleeper,
         Infinity,
       );
       if (failed !== undefined) return failed;
@@ -220,7 +224,7 @@ export class ShareStates {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   async #write({ type, id, state }: StateMessage<Write>): Promise<Failure | undefined> {
@@ -253,9 +257,11 @@ export class ShareStates {
 function call<Type, Response>(
   calls: BrokerCalls<StateMessage<Type>, Response>,
   message: StateMessage<NoInfer<Type>>,
-  pauses: Pauses,
+  sleeper: Sleeper,
   timeoutMs: number,
 ): Promise<Response | Failure> {
   const key = shareStateKey(message.id);
-  return pauses.retry({ timeoutMs, ...RETRY }, () => calls.callCoordinator(SHARE_STATE_TOPIC, key, message));
+  return retry(sleeper, { timeoutMs, ...RETRY }, () =>
+    calls.callCoordinator(SHARE_STATE_TOPIC, key, message),
+  );
 }

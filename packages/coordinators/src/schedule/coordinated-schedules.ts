@@ -1,6 +1,6 @@
 // The scheduled records of one `__schedules` partition: what `ScheduleShard` cannot do alone, because it needs the log or other brokers.
 
-import { type ByteBudget, retried } from '@tidemark/async';
+import { type ByteBudget, retry } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';
 import {
   type ErrorName,
@@ -154,7 +154,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     const { budget, producer } = this.#parts;
     // It was stored a little earlier than its records are due.
     const earlyMs = Math.max(...records.map(({ dueMs }) => dueMs)) - this.wallMs();
-    if (earlyMs > 0) await this.pauses.wait(Math.min(earlyMs, this.#parts.settings.aheadMs));
+    if (earlyMs > 0) await this.sleeper.sleep(Math.min(earlyMs, this.#parts.settings.aheadMs));
     const sizeBytes = records.reduce((sum, each) => sum + each.sizeBytes, 0);
     const outcome = await this.#retried(`delivering scheduled records to ${name}`, async () => {
       let takenBytes = 0;
@@ -182,11 +182,14 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
   }
 
   /** Undefined if this broker has stopped to coordinate the partition. */
-  #retried<T extends object | string | number>(
+  async #retried<T extends object | string | number>(
     doing: string,
     attempt: () => Promise<T | Failure>,
   ): Promise<T | undefined> {
-    return retried(this.pauses, RETRY, attempt, (error) => this.options.onError(error, doing));
+    if (this.sleeper.isClosed) return undefined;
+    const onPersistentError = (error: Failure): void => this.options.onError(error, doing);
+    const outcome = await retry(this.sleeper, { ...RETRY, onPersistentError }, attempt);
+    return isFailure(outcome) ? undefined : outcome;
   }
 
   /** Reads records of this partition, each batch once if the offsets are consecutive. */

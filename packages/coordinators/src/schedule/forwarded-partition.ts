@@ -1,6 +1,6 @@
 // Sends the scheduled records of one partition to `__schedules` during one leadership, in the order of the log.
 
-import { Pauses, retried } from '@tidemark/async';
+import { retry, Sleeper } from '@tidemark/async';
 import {
   type Failure,
   failure,
@@ -49,7 +49,7 @@ export class ForwardedPartition implements PartitionWatcher {
   readonly #partition: Partition;
   readonly #options: ScheduleForwarderOptions;
   readonly #destination: TopicIdPartition;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   /** Everything below is accepted. Undefined before the first answer. */
   #from: Offset | undefined;
   /** The offset of the next record, while its transaction is open. -1 otherwise. */
@@ -66,7 +66,7 @@ export class ForwardedPartition implements PartitionWatcher {
     this.#partition = partition;
     this.#options = options;
     this.#destination = { topicId: partition.topicId, partition: partition.index };
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.admission = new ScheduleAdmission(partition, options);
   }
 
@@ -96,8 +96,8 @@ export class ForwardedPartition implements PartitionWatcher {
       return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
     while (!isAccepted()) {
-      if (this.#pauses.isClosed || this.#options.clock.monotonicMs() >= endMs) return false;
-      await this.#pauses.wait(POLL_MS);
+      if (this.#sleeper.isClosed || this.#options.clock.monotonicMs() >= endMs) return false;
+      await this.#sleeper.sleep(POLL_MS);
     }
     return true;
   }
@@ -116,7 +116,7 @@ export class ForwardedPartition implements PartitionWatcher {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
     this.#onProgress();
   }
 
@@ -125,7 +125,7 @@ export class ForwardedPartition implements PartitionWatcher {
     this.isRunning = true;
     partition.watch(this);
     try {
-      while (!this.#pauses.isClosed) {
+      while (!this.#sleeper.isClosed) {
         this.#from ??= await this.#accepted();
         this.#appends.forgetBelow(this.#from ?? (0 as Offset));
         const next = this.#from === undefined ? undefined : partition.log.producers.scheduledFrom(this.#from);
@@ -179,7 +179,7 @@ export class ForwardedPartition implements PartitionWatcher {
         if (records.length > 0 && (await this.#accept(records)) === undefined) return;
         this.#from = Math.max(from, batchBaseOffset(batch)) as Offset;
         this.#options.onError(found, `reading scheduled records of ${log.name}, which is retried`);
-        await this.#pauses.wait(RETRY.maxMs);
+        await this.#sleeper.sleep(RETRY.maxMs);
         return;
       }
       for (const hidden of found) {
@@ -194,7 +194,7 @@ export class ForwardedPartition implements PartitionWatcher {
         }
         if (records.length === 0) this.#from = hidden.source.offset;
         const record = await this.#committed(hidden);
-        if (this.#pauses.isClosed) return;
+        if (this.#sleeper.isClosed) return;
         if (record === undefined) continue;
         records.push(record);
         bytes += record.payload.length;
@@ -209,7 +209,7 @@ export class ForwardedPartition implements PartitionWatcher {
     const { log } = this.#partition;
     const { offset, source, delayMs, transactionOf } = record;
     for (;;) {
-      if (this.#pauses.isClosed) return undefined;
+      if (this.#sleeper.isClosed) return undefined;
       const epoch = log.endOffsetForEpoch(source.leaderEpoch);
       // The log was cut between the control record and its batch.
       if (epoch?.epoch !== source.leaderEpoch || offset >= epoch.endOffset) return undefined;
@@ -237,7 +237,7 @@ export class ForwardedPartition implements PartitionWatcher {
       return known.timestampMs;
     }
     let offset = recordOffset;
-    while (offset < this.#partition.highWatermark && !this.#pauses.isClosed) {
+    while (offset < this.#partition.highWatermark && !this.#sleeper.isClosed) {
       const read = await this.#read(offset);
       if (read === undefined) return undefined;
       for (const batch of batchesIn(read)) {
@@ -275,7 +275,7 @@ export class ForwardedPartition implements PartitionWatcher {
       atLeastOne: true,
     });
     if (read.failure === undefined) return read;
-    await this.#pauses.wait(RETRY.firstMs);
+    await this.#sleeper.sleep(RETRY.firstMs);
     return undefined;
   }
 
@@ -308,8 +308,10 @@ export class ForwardedPartition implements PartitionWatcher {
       this.#refusal = isFailure(answer) ? answer : undefined;
       return answer;
     };
-    return retried(this.#pauses, RETRY, attempt, (error) =>
-      onError(error, `storing the scheduled records of ${partitionName(topic, index)}, which is retried`),
-    );
+    if (this.#sleeper.isClosed) return undefined;
+    const onPersistentError = (error: Failure): void =>
+      onError(error, `storing the scheduled records of ${partitionName(topic, index)}, which is retried`);
+    const outcome = await retry(this.#sleeper, { ...RETRY, onPersistentError }, attempt);
+    return isFailure(outcome) ? undefined : outcome;
   }
 }

@@ -1,6 +1,6 @@
 // Requests about scheduled records to their coordinators, from any broker.
 
-import { Pauses } from '@tidemark/async';
+import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { isFailure, SCHEDULES_TOPIC, type Failure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, RETRIABLE_AT_COORDINATOR, type BrokerCalls, type CallContext } from '@tidemark/replica';
@@ -21,16 +21,20 @@ export interface SchedulesOptions extends CallContext {
 }
 
 const TIMEOUT_MS = 10_000;
-const RETRY = { firstMs: 100, maxMs: 100, errors: RETRIABLE_AT_COORDINATOR };
+const RETRY: RetryPolicy = {
+  firstMs: 100,
+  maxMs: 100,
+  isRetriable: ({ error }) => RETRIABLE_AT_COORDINATOR.has(error),
+};
 
 export class Schedules {
   readonly #options: SchedulesOptions;
   readonly #calls: BrokerCalls<CallMessage, CallAnswer<ScheduleCall>>;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
 
   constructor(options: SchedulesOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.#calls = brokerCalls(options, {
       kind: requestKinds.schedules,
       timeoutMs: TIMEOUT_MS,
@@ -51,11 +55,11 @@ export class Schedules {
     request: CallRequest<T>,
     timeoutMs: number,
   ): Promise<CallAnswer<T> | Failure> {
-    return this.#pauses.retry({ ...RETRY, timeoutMs }, () => this.ask(call, request));
+    return retry(this.#sleeper, { ...RETRY, timeoutMs }, () => this.ask(call, request));
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   /** Creates `__schedules` if it does not exist. POLICY_VIOLATION: the controller has rejected it. */

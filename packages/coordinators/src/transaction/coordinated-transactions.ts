@@ -128,14 +128,14 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
     };
     const written = await Promise.all(
       listPartitions(transaction.partitions).map((place) =>
-        this.#parts.markers.write(place, marker, this.pauses),
+        this.#parts.markers.write(place, marker, this.sleeper),
       ),
     );
     if (written.includes(false)) return;
-    while (!this.pauses.isClosed) {
+    while (!this.sleeper.isClosed) {
       const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
       if (this.refusal() === undefined && (await this.submit(request).answer).ok) return;
-      await this.pauses.wait(this.options.limits.retryMs);
+      await this.sleeper.sleep(this.options.limits.retryMs);
     }
   }
 }

@@ -3,7 +3,7 @@
 // Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Errors that pass are retried until then. The number
 // of waiting calls is limited; further ones fail with a retriable error.
 
-import { Pauses } from '@tidemark/async';
+import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { flag, integer, struct, text } from '@tidemark/codec';
 import {
   failure,
@@ -49,7 +49,12 @@ const TIMEOUT_MS = 5_000;
 /** Errors after which the coordinator may accept the same request soon. */
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([...RETRIABLE_AT_COORDINATOR, 'CONCURRENT_TRANSACTIONS']);
 /** Most producers begin their next transaction while the markers of the previous one are being written, which takes a few milliseconds. */
-const RETRY = { firstMs: 2, maxMs: 20, timeoutMs: 500, errors: RETRIABLE };
+const RETRY: RetryPolicy = {
+  firstMs: 2,
+  maxMs: 20,
+  timeoutMs: 500,
+  isRetriable: ({ error }) => RETRIABLE.has(error),
+};
 
 const codec = struct<JoinRequest>({
   transactionalId: text,
@@ -63,12 +68,12 @@ const codec = struct<JoinRequest>({
 export class CoordinatorGate implements TransactionGate {
   readonly #options: CoordinatorGateOptions;
   readonly #calls: BrokerCalls<JoinRequest, undefined>;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   #waiting = 0;
 
   constructor(options: CoordinatorGateOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.#calls = batchedCalls(options, {
       kind: requestKinds.transactionJoins,
       timeoutMs: TIMEOUT_MS,
@@ -97,7 +102,7 @@ export class CoordinatorGate implements TransactionGate {
     }
     this.#waiting += 1;
     try {
-      return await this.#pauses.retry(RETRY, () =>
+      return await retry(this.#sleeper, RETRY, () =>
         this.#calls.callCoordinator(TRANSACTIONS_TOPIC, request.transactionalId, request),
       );
     } finally {
@@ -106,7 +111,7 @@ export class CoordinatorGate implements TransactionGate {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   /** Partitions that are added to the same transaction share one record. */

@@ -4,7 +4,7 @@
 // of the partition therefore first asks every transaction coordinator. The one that knows the producer aborts the whole transaction and fences
 // the producer. The leader writes a marker itself only when no coordinator can end the transaction any more.
 
-import { Pauses } from '@tidemark/async';
+import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { integer, struct } from '@tidemark/codec';
 import {
   failure,
@@ -13,7 +13,6 @@ import {
   partitionName,
   TRANSACTIONS_TOPIC,
   type BrokerId,
-  type ErrorName,
   type Failure,
   type PartitionIndex,
   type ProducerEpoch,
@@ -53,7 +52,11 @@ interface ReleaseRequest {
 
 const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 5_000;
-const RETRY = { firstMs: 20, maxMs: 20, errors: new Set<ErrorName>(['CONCURRENT_TRANSACTIONS']) };
+const RETRY: RetryPolicy = {
+  firstMs: 20,
+  maxMs: 20,
+  isRetriable: ({ error }) => error === 'CONCURRENT_TRANSACTIONS',
+};
 
 const codec = struct<ReleaseRequest>({
   index: integer<number>(MAX_INT32),
@@ -64,12 +67,12 @@ const codec = struct<ReleaseRequest>({
 export class HangingTransactions {
   readonly #options: HangingTransactionsOptions;
   readonly #calls: BrokerCalls<ReleaseRequest, undefined>;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
 
   constructor(options: HangingTransactionsOptions) {
     const { coordinator } = options;
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
     this.#calls = batchedCalls(options, {
       kind: requestKinds.transactionReleases,
       timeoutMs: TIMEOUT_MS,
@@ -88,7 +91,7 @@ export class HangingTransactions {
   abort(transaction: HangingTransaction, timeoutMs: number): Promise<Failure | undefined> {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + timeoutMs;
-    return this.#pauses.retry({ ...RETRY, timeoutMs }, async () => {
+    return retry(this.#sleeper, { ...RETRY, timeoutMs }, async () => {
       const open = this.#findOpen(transaction);
       if (open === undefined || isFailure(open)) return open;
       const failed = await this.#release(transaction.producerId, open.epoch);
@@ -97,7 +100,7 @@ export class HangingTransactions {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   /** The epoch of the open transaction. Undefined if none is open. */

@@ -1,9 +1,9 @@
 // Writes the outcome of transactions to their partitions, on any broker.
 //
 // Contract: `write` resolves with true when the marker is committed or the partition no longer exists, and retries every error until then.
-// It resolves with false when `pauses` is closed, because another coordinator continues.
+// It resolves with false when `sleeper` is closed, because another coordinator continues.
 
-import { RetryPause, type Pauses } from '@tidemark/async';
+import { Backoff, type Sleeper } from '@tidemark/async';
 import { flag, integer, struct, topicName, uuid } from '@tidemark/codec';
 import {
   type Failure,
@@ -70,12 +70,12 @@ export class MarkerWriter {
     });
   }
 
-  async write(place: TopicPartition, marker: TransactionMarker, pauses: Pauses): Promise<boolean> {
+  async write(place: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
     const { image, onError, readBarrier } = this.#options;
     const { partition } = place;
-    const pause = new RetryPause(pauses, RETRY);
+    const backoff = new Backoff(RETRY);
     let isImageCurrent = false;
-    while (!pauses.isClosed) {
+    while (!sleeper.isClosed) {
       const topic = image().topicByName(place.topic);
       if (topic?.partitions[partition] === undefined) {
         // Another broker may have added the partition with newer metadata.
@@ -86,11 +86,11 @@ export class MarkerWriter {
         const failed = await this.#calls.callLeader(topic, partition, request);
         // The producer has begun a later transaction there, so this marker was written before.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
-        if (pause.isLongest) {
+        if (backoff.isAtMax) {
           onError(failed, `ending a transaction in ${place.topic}-${place.partition}`);
         }
       }
-      await pause.wait();
+      await sleeper.sleep(backoff.next());
     }
     return false;
   }

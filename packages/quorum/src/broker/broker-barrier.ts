@@ -2,6 +2,7 @@
 //
 // Contract: fenced brokers are not waited for. They lead no partition, and apply the change before they can be elected again.
 
+import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import {
   failure,
   isFailure,
@@ -38,19 +39,21 @@ export async function awaitBrokers(
   call: { readonly isOver: boolean },
 ): Promise<Failure | undefined> {
   const endMs = clock.monotonicMs() + TIMEOUT_MS;
+  const confirm = async (id: BrokerId): Promise<{ readonly ok: true } | Failure> => {
+    if (id === self) return metadata.readBarrier(ATTEMPT_MS);
+    if (metadata.image.broker(id)?.fenced !== false) return { ok: true };
+    return metadata.peerRequests.call(id as number as NodeId, requestKinds.brokerBarrier, EMPTY, ATTEMPT_MS);
+  };
   const awaitNode = async (id: BrokerId): Promise<Failure | undefined> => {
-    while (id === self || metadata.image.broker(id)?.fenced === false) {
-      const result = await (id === self
-        ? metadata.readBarrier(ATTEMPT_MS)
-        : metadata.peerRequests.call(id as number as NodeId, requestKinds.brokerBarrier, EMPTY, ATTEMPT_MS));
-      if (result.ok) break;
-      if (call.isOver || clock.monotonicMs() >= endMs) {
-        const message = `the change is stored, but node ${id} has not confirmed it (${result.message}): repeat the request`;
-        return failure('REQUEST_TIMED_OUT', message);
-      }
-      await new Promise<void>((resolve) => void clock.setTimer(RETRY_MS, resolve));
-    }
-    return undefined;
+    const policy = {
+      ...fixedBackoff(RETRY_MS),
+      timeoutMs: endMs - clock.monotonicMs(),
+      isRetriable: () => !call.isOver,
+    };
+    const result = await retry(new Sleeper(clock), policy, () => confirm(id));
+    if (result.ok) return undefined;
+    const message = `the change is stored, but node ${id} has not confirmed it (${result.message}): repeat the request`;
+    return failure('REQUEST_TIMED_OUT', message);
   };
   // This node is first, because it must know all brokers.
   const failed = await awaitNode(self);

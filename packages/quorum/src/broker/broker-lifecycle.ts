@@ -2,9 +2,9 @@
 // heartbeat is in flight. The last contact is the time at which an answered heartbeat was sent, so this node considers itself isolated no
 // later than the controller considers it dead.
 
+import { Backoff, jitterFrom } from '@tidemark/async';
 import type { HeartbeatResponse, MetadataImage } from '@tidemark/controller';
 import {
-  Backoff,
   type BrokerEpoch,
   failure,
   type Failure,
@@ -81,7 +81,10 @@ export class BrokerLifecycle {
 
   constructor(options: BrokerLifecycleOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.prng, options.retryBackoffMs, MAX_RETRY_BACKOFF_MS);
+    this.#backoff = new Backoff(
+      { firstMs: options.retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS },
+      jitterFrom(options.prng),
+    );
     const onRetry = (cause: Failure): void => this.#tell(cause, 'register');
     this.#registering = new BrokerRegistration({ ...options, onRetry });
   }

@@ -2,6 +2,7 @@
 // registration, and gives up only on a permanent rejection. A lost response is harmless because the controller recognizes the incarnation
 // id.
 
+import { Backoff, jitterFrom, Sleeper } from '@tidemark/async';
 import type {
   ControllerCommand,
   Endpoint,
@@ -10,7 +11,6 @@ import type {
   ResponseTo,
 } from '@tidemark/controller';
 import {
-  Backoff,
   type BrokerEpoch,
   type BrokerId,
   type Clock,
@@ -20,7 +20,6 @@ import {
   isFailure,
   type Prng,
   TidemarkError,
-  type Timer,
   topicIdFromBytes,
 } from '@tidemark/core';
 
@@ -87,22 +86,23 @@ export class BrokerRegistration {
   readonly #shown: Promise<BrokerEpoch | Failure>;
   #answered: BrokerEpoch | undefined;
   #duplicateSince: { readonly atMs: number; readonly term: number } | undefined;
-  #isOver = false;
-  #wake: () => void = () => undefined;
-  #pause: Timer | undefined;
+  /** Closed when the outcome is known. */
+  readonly #sleeper: Sleeper;
 
   constructor(options: RegistrationOptions) {
     this.#options = options;
     const incarnationId = topicIdFromBytes(options.prng.bytes(16));
     this.#command = { type: 'registerBroker', incarnationId, ...options.identity };
-    this.#backoff = new Backoff(options.prng, options.retryBackoffMs, MAX_RETRY_BACKOFF_MS);
+    this.#sleeper = new Sleeper(options.clock);
+    this.#backoff = new Backoff(
+      { firstMs: options.retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS },
+      jitterFrom(options.prng),
+    );
     this.#shown = new Promise((resolve) => {
       this.#settle = (outcome) => {
-        this.#isOver = true;
         resolve(outcome);
         this.#stopWatching();
-        this.#pause?.cancel();
-        this.#wake();
+        this.#sleeper.close();
       };
     });
     this.#stopWatching = options.metadata.onImage((image) => this.#look(image));
@@ -114,7 +114,7 @@ export class BrokerRegistration {
     const firstMs = clock.monotonicMs();
     let contactMs = firstMs;
     this.#look(metadata.image);
-    while (!this.#isOver && this.#answered === undefined) {
+    while (!this.#sleeper.isClosed && this.#answered === undefined) {
       contactMs = clock.monotonicMs();
       const shown = this.#shown.then(() => undefined);
       const answer = await Promise.race([metadata.submit(this.#command, requestTimeoutMs), shown]);
@@ -125,7 +125,7 @@ export class BrokerRegistration {
       } else if (this.#isFinal(answer)) this.#settle(answer);
       else {
         this.#options.onRetry(answer);
-        await this.#sleep(this.#backoff.next());
+        await this.#sleeper.sleep(this.#backoff.next());
       }
     }
     const outcome = await this.#shown;
@@ -163,13 +163,5 @@ export class BrokerRegistration {
       return metadata.image.clusterId !== '' && !metadata.image.allows('hostIds');
     }
     return !errorTable[cause.error].retriable;
-  }
-
-  async #sleep(pauseMs: number): Promise<void> {
-    if (this.#isOver) return;
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-      this.#pause = this.#options.clock.setTimer(pauseMs, resolve);
-    });
   }
 }

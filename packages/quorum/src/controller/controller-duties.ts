@@ -2,6 +2,7 @@
 // round at a time, with sequential commands. A round starts when the metadata changes or the next due time is reached, at least
 // `MIN_INTERVAL_MS` after the previous one, and with backoff after a failure.
 
+import { Backoff, jitterFrom } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import {
   FIRST_DUTIES,
@@ -12,7 +13,6 @@ import {
   type SessionsView,
 } from '@tidemark/controller';
 import {
-  Backoff,
   type Clock,
   errorTable,
   type Failure,
@@ -75,7 +75,10 @@ export class ControllerDuties {
 
   constructor(options: ControllerDutiesOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.prng, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
+    this.#backoff = new Backoff(
+      { firstMs: FIRST_PAUSE_MS, maxMs: LONGEST_PAUSE_MS },
+      jitterFrom(options.prng),
+    );
   }
 
   get isActive(): boolean {

@@ -1,7 +1,7 @@
 // Executes quorum changes on the quorum leader: adding, removing and updating voters, and transferring leadership. Each call resolves when the change
 // has taken effect, or reports an unknown outcome.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
 import type { VoterChange, VoterUpdate } from '@tidemark/raft';
 import type { AppliedBarriers } from '../applied-barriers.ts';
@@ -21,11 +21,11 @@ type Done = { readonly ok: true } | Failure;
 
 export class QuorumChanges {
   readonly #options: QuorumChangesOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
 
   constructor(options: QuorumChangesOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   async changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<Done> {
@@ -34,8 +34,8 @@ export class QuorumChanges {
     let proposed = quorum.proposeVoters(change);
     // A new replica may still have to catch up. The sender of an update retries by itself.
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
-      if (this.#pauses.isClosed || change.type === 'update') break;
-      await this.#pauses.wait(this.#options.retryBackoffMs);
+      if (this.#sleeper.isClosed || change.type === 'update') break;
+      await this.#sleeper.sleep(this.#options.retryBackoffMs);
       proposed = quorum.proposeVoters(change);
     }
     if (!proposed.ok) return proposed;
@@ -54,16 +54,16 @@ export class QuorumChanges {
     const begun = quorum.transferLeadership(to);
     if (!begun.ok || to === self) return begun;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    while (clock.monotonicMs() < deadlineMs && !this.#pauses.isClosed) {
+    while (clock.monotonicMs() < deadlineMs && !this.#sleeper.isClosed) {
       const { leader } = quorum;
       if (leader !== undefined && leader.nodeId !== self) return { ok: true };
-      await this.#pauses.wait(retryBackoffMs);
+      await this.#sleeper.sleep(retryBackoffMs);
     }
     return failure('REQUEST_TIMED_OUT', `No other node became leader within ${Math.round(timeoutMs)} ms.`);
   }
 
   /** Ends all waits. */
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 }

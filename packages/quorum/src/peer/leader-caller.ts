@@ -1,7 +1,7 @@
 // Sends requests to the quorum leader, whether it is this node, another one or temporarily unknown. Contract: every call settles by its
 // deadline. It is retried only if nothing happened or if it is idempotent.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { MalformedRecord } from '@tidemark/codec';
 import {
   type Clock,
@@ -56,13 +56,13 @@ const REPLACED_MS = 200;
 
 export class LeaderCaller {
   readonly #options: LeaderCallerOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   /** Callbacks of calls that wait for another node. */
   readonly #watches = new Set<() => void>();
 
   constructor(options: LeaderCallerOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   /** Sends the request to the leader and retries until the timeout, as far as that is safe. */
@@ -76,7 +76,7 @@ export class LeaderCaller {
       const answer = await this.#ask(call, Math.min(leftMs, call.attemptMs ?? leftMs));
       if (!isFailure(answer)) return answer;
       if (answer.error === 'REQUEST_TIMED_OUT') doubt = answer;
-      const isOver = this.#pauses.isClosed || deadlineMs - clock.monotonicMs() <= retryBackoffMs;
+      const isOver = this.#sleeper.isClosed || deadlineMs - clock.monotonicMs() <= retryBackoffMs;
       if (isOver || !(isHarmless(answer) || answer === doubt)) return doubt ?? answer;
       if (doubt !== undefined) {
         const { inDoubt } = call;
@@ -86,7 +86,7 @@ export class LeaderCaller {
         if (found !== 'repeat') return found;
         if (typeof inDoubt === 'function') doubt = undefined;
       }
-      await this.#pauses.wait(retryBackoffMs);
+      await this.#sleeper.sleep(retryBackoffMs);
       if (call.origin?.isOver === true) return doubt ?? answer;
     }
   }
@@ -98,7 +98,7 @@ export class LeaderCaller {
 
   /** Stops retrying. */
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   async #ask<R extends object>(

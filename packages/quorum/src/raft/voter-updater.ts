@@ -3,7 +3,7 @@
 //
 // Contract: one request at a time. The updater has no state of its own: what remains to be done follows from the voters in the log.
 
-import { Pauses } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure } from '@tidemark/core';
 import { isSameEndpoint, isSameReplica, type Voter, type VoterSet } from '@tidemark/raft';
 
@@ -24,13 +24,13 @@ const NO_RESPONSE_YET = failure('REQUEST_TIMED_OUT', 'The active controller has 
 
 export class VoterUpdater {
   readonly #options: VoterUpdaterOptions;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
   #isRunning = false;
   #lastError = NO_RESPONSE_YET;
 
   constructor(options: VoterUpdaterOptions) {
     this.#options = options;
-    this.#pauses = new Pauses(options.clock);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   /** Why the latest update has not taken effect. */
@@ -46,24 +46,24 @@ export class VoterUpdater {
   }
 
   close(): void {
-    this.#pauses.close();
+    this.#sleeper.close();
   }
 
   #isNeeded(): boolean {
     const { self, voters } = this.#options;
     const voter = voters().find(({ nodeId }) => nodeId === self.nodeId);
-    if (voter === undefined || this.#pauses.isClosed) return false;
+    if (voter === undefined || this.#sleeper.isClosed) return false;
     return !isSameReplica(voter, self) || !isSameEndpoint(voter.endpoint, self.endpoint);
   }
 
   async #run(): Promise<void> {
     const { send, backoffMs } = this.#options;
     // `check` is called while entries are applied, when no proposal may be made.
-    await this.#pauses.wait(0);
+    await this.#sleeper.sleep(0);
     while (this.#isNeeded()) {
       const response = await send();
       this.#lastError = response.ok ? NO_RESPONSE_YET : response;
-      if (!response.ok) await this.#pauses.wait(backoffMs);
+      if (!response.ok) await this.#sleeper.sleep(backoffMs);
     }
     this.#isRunning = false;
   }

@@ -1,7 +1,7 @@
 // Calls to the broker that leads a partition or coordinates a key. Calls to this broker skip the network.
 //
 // Contract: every call settles with the response of its broker, or with an error of `PeerRequests`. After REQUEST_TIMED_OUT the outcome is
-// unknown. Calls are not repeated: use `Pauses.retry`.
+// unknown. Calls are not repeated: use `retry`.
 
 import { FieldReader, FieldWriter, MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';

@@ -4,7 +4,7 @@
 // Seek: the reader adds a partition again with a new offset and position id, possibly while a read at the old position is in progress. The
 // entry is replaced, so the result of that read is discarded. Every push carries the position id that it belongs to.
 
-import { type ByteBudget, Pauses } from '@tidemark/async';
+import { type ByteBudget, Sleeper } from '@tidemark/async';
 import {
   type BufferLease,
   type Clock,
@@ -112,7 +112,7 @@ export class FetchSession {
   #limits: SessionLimits = { maxBytes: 1024 * 1024, minBytes: 1, maxWaitMs: 0 };
   #wake: (() => void) | undefined;
   #closed = false;
-  readonly #pauses: Pauses;
+  readonly #sleeper: Sleeper;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
@@ -123,7 +123,7 @@ export class FetchSession {
   ) {
     this.#find = find;
     this.#clock = clock;
-    this.#pauses = new Pauses(clock);
+    this.#sleeper = new Sleeper(clock);
     this.#responses = responses;
     this.#maxPartitions = maxPartitions;
     this.#readBarrier = readBarrier;
@@ -203,7 +203,7 @@ export class FetchSession {
       if (this.#refused.length > 0) return this.#refused.splice(0);
       if (this.#mayPush()) {
         const pushes = await this.#collect(lease);
-        if (pushes === undefined) await this.#pauses.wait(NO_MEMORY_PAUSE_MS);
+        if (pushes === undefined) await this.#sleeper.sleep(NO_MEMORY_PAUSE_MS);
         else if (pushes.length > 0) return pushes;
         lease?.clear();
         continue;
@@ -217,7 +217,7 @@ export class FetchSession {
   close(): void {
     this.#closed = true;
     this.#held?.cancel();
-    this.#pauses.close();
+    this.#sleeper.close();
     for (const entry of [...this.#entries.values()]) this.#forget(entry);
     this.#wakeUp();
   }

@@ -1,27 +1,16 @@
-// Abortable waiting, based on the client's clock.
+// Stops waiting for a promise on abort or after a timeout. The work behind the promise continues.
 import type { Clock, Timer } from '@tidemark/core';
 
-/** Resolves after `ms`. On abort, cancels the timer and rejects with the signal's reason. */
-export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted === true) {
-      reject(abortReason(signal));
-      return;
-    }
-    const stop = (): void => {
-      timer.cancel();
-      reject(abortReason(signal!));
-    };
-    const timer = clock.setTimer(Math.ceil(ms), () => {
-      signal?.removeEventListener('abort', stop);
-      resolve();
-    });
-    signal?.addEventListener('abort', stop, { once: true });
-  });
+/** The part of `AbortSignal` that is used here. This package is compiled without the types of Node.js. */
+export interface AbortSignalLike {
+  readonly aborted: boolean;
+  readonly reason: unknown;
+  addEventListener(type: 'abort', listener: () => void, options: { once: true }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
 }
 
 /** Settles like `promise`, or rejects with the signal's reason on abort. The promise's later result is ignored. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignalLike): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(abortReason(signal));
     if (signal.aborted) stop();
@@ -47,11 +36,14 @@ export async function settledWithin(
 }
 
 /** Resolves when all promises are settled, or on abort. */
-export async function settledUntil(promises: Iterable<Promise<unknown>>, signal: AbortSignal): Promise<void> {
+export async function settledUntil(
+  promises: Iterable<Promise<unknown>>,
+  signal: AbortSignalLike,
+): Promise<void> {
   await unlessAborted(Promise.allSettled(promises), signal).catch(() => undefined);
 }
 
-export function abortReason(signal: AbortSignal): Error {
+export function abortReason(signal: AbortSignalLike): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new Error('aborted', { cause: reason });
 }

@@ -1,0 +1,56 @@
+// Exponential backoff as in KIP-580: the delay doubles up to a maximum, with 20 % jitter, so that processes that failed together do not
+// retry together.
+
+import type { Prng } from '@tidemark/core';
+
+export interface BackoffRange {
+  /** The first delay, in ms. */
+  readonly firstMs: number;
+  /** The longest delay before jitter, in ms. */
+  readonly maxMs: number;
+}
+
+/** Returns the delay before attempt `failures + 1`, in ms; `failures` counts from 1. `random` is uniform over [0, 1). */
+export function backoffMs(range: BackoffRange, failures: number, random: () => number): number {
+  const base = Math.min(range.maxMs, range.firstMs * 2 ** Math.min(30, Math.max(0, failures - 1)));
+  return base * (0.8 + 0.4 * random());
+}
+
+/** The same delay before every retry. */
+export const fixedBackoff = (delayMs: number): BackoffRange => ({ firstMs: delayMs, maxMs: delayMs });
+
+/** Adapts the `Prng` port to the `random` of a backoff. */
+export function jitterFrom(prng: Prng): () => number {
+  return () => prng.uint32() / 2 ** 32;
+}
+
+const NO_JITTER = (): number => 0.5;
+
+/** Counts consecutive failures and returns the delay after each. It has no timer, so state machines can use it too. */
+export class Backoff {
+  readonly #range: BackoffRange;
+  readonly #random: () => number;
+  #failures = 0;
+
+  /** Without `random` there is no jitter. */
+  constructor(range: BackoffRange, random = NO_JITTER) {
+    this.#range = range;
+    this.#random = random;
+  }
+
+  /** Whether the next delay is the longest. Errors that last this long are worth logging. */
+  get isAtMax(): boolean {
+    return this.#range.firstMs * 2 ** this.#failures >= this.#range.maxMs;
+  }
+
+  /** Counts a failure and returns the delay before the next attempt, in ms. */
+  next(): number {
+    this.#failures += 1;
+    return backoffMs(this.#range, this.#failures, this.#random);
+  }
+
+  /** Called after a success. */
+  reset(): void {
+    this.#failures = 0;
+  }
+}

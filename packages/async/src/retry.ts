@@ -1,0 +1,72 @@
+// Repeats an operation with backoff: `retry` if it returns its errors, `retryOnThrow` if it throws them. Contract: the first attempt
+// starts synchronously, a running attempt is never interrupted, and the caller gets the last error when the policy gives up.
+
+import { isFailure, type Clock, type Failure } from '@tidemark/core';
+import { Backoff, type BackoffRange } from './backoff.ts';
+import type { AbortSignalLike } from './cancellation.ts';
+import { sleep, type Sleeper } from './sleeper.ts';
+
+export interface RetryPolicy<E = Failure> extends BackoffRange {
+  /** The source of jitter, uniform over [0, 1). Default: no jitter. */
+  readonly random?: () => number;
+  /** Default: all errors are retriable. It may throw to give up with a different error. */
+  readonly isRetriable?: (error: E) => boolean;
+  /** Retry for at least this long, in ms: the first error after this time is final. Default: no limit. */
+  readonly timeoutMs?: number;
+  /** Give up before this monotonic time: an error is final if its backoff would reach it. Default: no limit. */
+  readonly deadlineMs?: number;
+  /** Called for each error that is retried. */
+  readonly onRetry?: (error: E) => void;
+  /** Like `onRetry`, but only once the backoff has reached its maximum. Keeps brief failures out of the log. */
+  readonly onPersistentError?: (error: E) => void;
+}
+
+/** Returns the first success, or the last failure when the policy gives up or `sleeper` is closed. Exceptions are not retried. */
+export async function retry<T>(
+  sleeper: Sleeper,
+  policy: RetryPolicy,
+  attempt: () => Promise<T | Failure>,
+): Promise<T | Failure> {
+  const delayAfter = retryDelays(sleeper.clock, policy);
+  for (;;) {
+    const outcome = await attempt();
+    const delayMs = isFailure(outcome) ? delayAfter(outcome) : undefined;
+    if (delayMs === undefined) return outcome;
+    await sleeper.sleep(delayMs);
+    if (sleeper.isClosed) return outcome;
+  }
+}
+
+/** Returns the first success. Throws the last error when the policy gives up, or the reason of `signal` if that ends a backoff. */
+export async function retryOnThrow<T>(
+  clock: Clock,
+  policy: RetryPolicy<unknown> & { readonly signal?: AbortSignalLike | undefined },
+  attempt: () => Promise<T>,
+): Promise<T> {
+  const delayAfter = retryDelays(clock, policy);
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const delayMs = delayAfter(error);
+      if (delayMs === undefined) throw error;
+      await sleep(clock, delayMs, policy.signal);
+    }
+  }
+}
+
+/** The returned function gives the delay after each error of one operation, in ms, or undefined if the error is final. */
+function retryDelays<E>(clock: Clock, policy: RetryPolicy<E>): (error: E) => number | undefined {
+  const { timeoutMs = Infinity, deadlineMs = Infinity } = policy;
+  const endMs = clock.monotonicMs() + timeoutMs;
+  const backoff = new Backoff(policy, policy.random);
+  return (error) => {
+    if (policy.isRetriable?.(error) === false || clock.monotonicMs() >= endMs) return undefined;
+    const isPersistent = backoff.isAtMax;
+    const delayMs = backoff.next();
+    if (clock.monotonicMs() + delayMs >= deadlineMs) return undefined;
+    policy.onRetry?.(error);
+    if (isPersistent) policy.onPersistentError?.(error);
+    return delayMs;
+  };
+}

@@ -1,0 +1,87 @@
+import { expect } from 'chai';
+import { Backoff, retry, retryOnThrow, Sleeper, type RetryPolicy } from '@tidemark/async';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import { ManualClock, settled } from './manual-clock.ts';
+
+const RANGE = { firstMs: 10, maxMs: 40 };
+
+describe('a backoff', () => {
+  it('doubles up to its maximum, and starts over after a reset', () => {
+    const backoff = new Backoff(RANGE);
+    expect(Array.from({ length: 4 }, () => backoff.next())).to.deep.equal([10, 20, 40, 40]);
+    backoff.reset();
+    expect(backoff.next()).to.equal(10);
+  });
+
+  it('varies by up to 20 % with jitter', () => {
+    expect(new Backoff(RANGE, () => 0).next()).to.equal(8);
+    expect(new Backoff(RANGE, () => 0.999).next()).to.be.closeTo(12, 0.01);
+  });
+});
+
+for (const style of ['retry', 'retryOnThrow'] as const) {
+  /** Starts an operation that fails `failures` times. `result` is 'done' or the text of the final error. */
+  const start = async (rules: Partial<RetryPolicy<unknown>>, failures = Infinity) => {
+    const clock = new ManualClock();
+    const sleeper = new Sleeper(clock);
+    const controller = new AbortController();
+    const policy = { ...RANGE, ...rules, signal: controller.signal };
+    const attemptsMs: number[] = [];
+    const attempt = (): Promise<string | Failure> => {
+      const count = attemptsMs.push(clock.monotonicMs());
+      return Promise.resolve(count > failures ? 'done' : failure('NETWORK_EXCEPTION', `error ${count}`));
+    };
+    const throwing = async (): Promise<string> => {
+      const outcome = await attempt();
+      if (isFailure(outcome)) throw new Error(outcome.message);
+      return outcome;
+    };
+    const result =
+      style === 'retry'
+        ? retry(sleeper, policy, attempt).then((outcome) => (isFailure(outcome) ? outcome.message : outcome))
+        : retryOnThrow(clock, policy, throwing).catch((error: unknown) => (error as Error).message);
+    expect(attemptsMs, 'the first attempt starts synchronously').to.deep.equal([0]);
+    await settled();
+    const cancel = (): void => {
+      sleeper.close();
+      controller.abort(new Error('cancelled'));
+    };
+    return { clock, attemptsMs, result, cancel };
+  };
+
+  describe(style, () => {
+    for (const [behavior, rules, expectedMs, expected] of [
+      ['backs off until an attempt succeeds', {}, [0, 10, 30, 70, 110], 'done'],
+      ['applies jitter', { random: () => 0 }, [0, 8, 24, 56, 88], 'done'],
+      ['stops at an error that is not retriable', { isRetriable: () => false }, [0], 'error 1'],
+      ['stops at the first error after the timeout', { timeoutMs: 30 }, [0, 10, 30], 'error 3'],
+      ['does not back off until the deadline', { deadlineMs: 30 }, [0, 10], 'error 2'],
+    ] as const) {
+      it(behavior, async () => {
+        const { clock, attemptsMs, result } = await start(rules, 4);
+        await clock.advance(expectedMs.at(-1)!);
+        expect(await result).to.equal(expected);
+        expect(attemptsMs).to.deep.equal(expectedMs);
+      });
+    }
+
+    it('reports retried errors, as persistent once the backoff is at its maximum', async () => {
+      const events: string[] = [];
+      const { clock } = await start({
+        deadlineMs: 100,
+        onRetry: () => events.push('retry'),
+        onPersistentError: () => events.push('persistent'),
+      });
+      await clock.advance(100);
+      expect(events).to.deep.equal(['retry', 'retry', 'retry', 'persistent']);
+    });
+
+    it('ends at once when it is cancelled, and leaves no timer', async () => {
+      const { clock, attemptsMs, result, cancel } = await start({});
+      cancel();
+      expect(await result).to.equal(style === 'retry' ? 'error 1' : 'cancelled');
+      expect(attemptsMs).to.deep.equal([0]);
+      expect(clock.timerCount).to.equal(0);
+    });
+  });
+}
