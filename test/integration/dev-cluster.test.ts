@@ -5,8 +5,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { until } from '../eventually.ts';
 import { runCommand, startCommand, type RunningCommand } from './start-server.ts';
 
 interface DevCluster {
@@ -160,6 +160,6 @@ describe('tidemark dev --brokers 3', function () {
     const { nodes } = JSON.parse(await linesOf(killed, 'stdout')()) as DevCluster;
     expect(nodes.every(({ pid }) => isAlive(pid))).to.equal(true);
     killed.process.kill('SIGKILL');
-    while (nodes.some(({ pid }) => isAlive(pid))) await setTimeout(50);
+    await until(() => !nodes.some(({ pid }) => isAlive(pid)));
   });
 });

@@ -4,19 +4,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { expect } from 'chai';
 import { freePorts } from '@tidemark/launcher';
+import { until } from '../eventually.ts';
 import { HASTY } from './cluster.ts';
 import { runInProcess, ServerProcess, startCommand, type RunningCommand } from './start-server.ts';
 
 interface Host {
   readonly addresses: { readonly CLIENT: string; readonly HTTP: string };
   readonly nodes: readonly { readonly nodeId: number; readonly pid: number }[];
-}
-
-async function until(isDone: () => Promise<boolean>): Promise<void> {
-  while (!(await isDone())) await setTimeout(50);
 }
 
 describe('a host with two brokers', function () {

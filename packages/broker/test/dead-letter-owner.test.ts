@@ -2,7 +2,8 @@
 
 import { expect } from 'chai';
 import { adminService, groupService, logService, securityService } from '@tidemark/grpc';
-import { batchOf, eventually } from './harness.ts';
+import { until } from '../../../test/eventually.ts';
+import { batchOf } from './harness.ts';
 import { SecuredBroker, type Binding } from './security-harness.ts';
 
 const SETTINGS = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' };
@@ -37,7 +38,7 @@ describe('the owner of a dead-letter topic', function () {
   let memberEpoch = 0;
   async function reject(): Promise<void> {
     const { admin } = secured;
-    await eventually(async () => {
+    await until(async () => {
       const subscribedTopics = memberEpoch === 0 ? { names: ['jobs'] } : null;
       const joined = await admin.call(groupService.ShareGroupHeartbeat, {
         ...member,
@@ -57,7 +58,7 @@ describe('the owner of a dead-letter topic', function () {
   /** Waits until the dead letter is written or paused. */
   async function outcome(): Promise<string | undefined> {
     let found: string | undefined;
-    await eventually(async () => {
+    await until(async () => {
       const request = { groupId, partitions: [{ ...jobs, offset: 0 }] };
       const [result] = (await secured.admin.call(logService.ShareDescribeRecords, request)).results;
       found = result!.state === 'SHARE_RECORD_STATE_PASSED' ? 'written' : result!.deadLetterError?.message;
@@ -80,7 +81,7 @@ describe('the owner of a dead-letter topic', function () {
     await reject();
     expect(await outcome()).to.equal('User:ann may not read topic jobs');
     await secured.allow(acl('read', 'topic', 'jobs'));
-    await eventually(async () => (await outcome()) === 'written');
+    await until(async () => (await outcome()) === 'written');
 
     await secured.admin.call(securityService.AlterClientQuotas, {
       alterations: [{ entity: { user: 'ann' }, changes: [{ name: 'producer_byte_rate', value: 1 }] }],
@@ -131,7 +132,7 @@ describe('the owner of a dead-letter topic', function () {
     await allow('write', 'topic', 'jobs');
     expect((await close(true)).closedOffsets).to.deep.equal([0]);
 
-    await eventually(async () => {
+    await until(async () => {
       const page = await metrics();
       const hasAge = /^tidemark_queue_oldest_waiting_job_age_seconds\{group="workers"\} [\d.]*[1-9]/m.test(
         page,
@@ -144,10 +145,10 @@ describe('the owner of a dead-letter topic', function () {
     const topics = [{ name: 'idle', partitionCount: 1, configs: { 'share.retention.groups': 'idle' } }];
     await secured.admin.call(adminService.CreateTopics, { topics });
     const partitions = [{ topic: 'idle', partition: 0, batches: batchOf(['a', 'b']) }];
-    await eventually(
+    await until(
       async () => (await secured.admin.call(logService.Produce, { partitions })).results[0]!.error === null,
     );
-    await eventually(async () =>
+    await until(async () =>
       (await metrics()).includes('tidemark_queue_jobs{group="idle",state="waiting"} 2\n'),
     );
   });

@@ -182,11 +182,3 @@ export function batchOf(
   for (const value of values) builder.append(options.timestampMs ?? Date.now(), null, Buffer.from(value));
   return Buffer.from(builder.build(options));
 }
-
-export async function eventually(isSo: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error('condition not met within 30 s');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}

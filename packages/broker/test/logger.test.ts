@@ -1,5 +1,5 @@
 // The log consists of JSON lines with level, time and node. Repeated lines are counted instead of written, except for fatal ones.
-import { setTimeout } from 'node:timers/promises';
+import { mock } from 'node:test';
 import { Metadata } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { requestIdOf } from '../src/grpc/unary-call.ts';
@@ -12,6 +12,8 @@ function recorder(level = 'info', burst = 3, windowMs = 40) {
 }
 
 describe('Logger', () => {
+  afterEach(() => mock.timers.reset());
+
   it('writes JSON lines with level, time, node and fields', () => {
     const { lines, log } = recorder();
     log.warn({ broker: 2 }, 'a broker is silent');
@@ -21,14 +23,17 @@ describe('Logger', () => {
     expect(Date.parse(lines[0]!['time'] as string)).to.be.greaterThan(0);
   });
 
-  it('writes a repeated message three times per window, and then the number of withheld ones', async () => {
+  it('writes a repeated message three times per window, and then the number of withheld ones', () => {
+    mock.timers.enable({ apis: ['setTimeout'] });
     const { lines, log } = recorder();
     for (let at = 0; at < 50; at++) log.warn({ at }, 'it keeps retrying');
     log.warn('another message');
     expect(lines.map(({ msg }) => msg)).to.deep.equal([
       ...['it keeps retrying', 'it keeps retrying', 'it keeps retrying', 'another message'],
     ]);
-    while (lines.length < 5) await setTimeout(5);
+    mock.timers.tick(39);
+    expect(lines).to.have.length(4);
+    mock.timers.tick(1);
     expect(lines[4]).to.include({ level: 'warn', withheld: 47 });
     log.warn({ at: 50 }, 'it keeps retrying');
     expect(lines[5]).to.include({ at: 50 });

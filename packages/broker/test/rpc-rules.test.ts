@@ -20,7 +20,8 @@ import {
   type CallDefinition,
 } from '@tidemark/grpc';
 import type { ShareStreamResponseOutput } from '@tidemark/messages';
-import { batchOf, eventually } from './harness.ts';
+import { until } from '../../../test/eventually.ts';
+import { batchOf } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const definitions = {
@@ -500,7 +501,7 @@ describe('RPC authorization', () => {
       await secured.broker.createTopic('orders');
       await secured.broker.createTopic('secrets');
       // Creates a group with a committed offset in each topic.
-      await eventually(async () => {
+      await until(async () => {
         const { coordinators } = await secured.admin.call(groupService.FindCoordinator, {
           groupIds: ['payers'],
         });
@@ -510,7 +511,7 @@ describe('RPC authorization', () => {
         const { error } = await secured.admin.call(groupService.CommitOffsets, asked);
         return error === null;
       });
-      await eventually(async () => {
+      await until(async () => {
         const found = { transactionalIds: ['copy'] };
         await secured.admin.call(transactionService.FindTransactionCoordinators, found);
         const asked = { transactionalId: 'copy', transactionTimeoutMs: 10_000 };

@@ -10,6 +10,7 @@ import {
   logService,
   nodeClock,
 } from '@tidemark/grpc';
+import { until } from '../../../test/eventually.ts';
 import { HeldLookups } from './held-lookups.ts';
 
 /** A real clock whose timers run only when the test fires them. */
@@ -47,10 +48,6 @@ async function rejection(promise: Promise<unknown>): Promise<TidemarkError> {
     throw error;
   }
   throw new Error('expected a rejection');
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 interface Mute {

@@ -13,6 +13,7 @@ import {
   type ServerReflectionRequest,
   type ServerReflectionResponseOutput,
 } from '@tidemark/grpc';
+import { until } from '../../../test/eventually.ts';
 
 type Stream = ClientDuplexStream<ServerReflectionRequest, ServerReflectionResponseOutput>;
 
@@ -31,10 +32,6 @@ async function listening(begin: () => Promise<unknown>): Promise<Server> {
     prototype.listen = listen;
   }
   return found[0]!;
-}
-
-async function eventuallyConnected(listener: GrpcListener): Promise<void> {
-  while (listener.connectionCount === 0) await new Promise(setImmediate);
 }
 
 describe('GrpcListener', () => {
@@ -159,7 +156,7 @@ describe('GrpcListener', () => {
     client.close();
     client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
     const answer = check('');
-    await eventuallyConnected(early);
+    await until(() => early.connectionCount > 0);
     early.serve([healthHandlers(health)]);
     expect(await answer).to.equal('SERVING');
     await early.close(0);

@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { BufferPool } from '@tidemark/core';
 import { borrowMessages, defaultGrpcLimits, GrpcListener, resetCall } from '@tidemark/grpc';
 import { ReceiveMemory } from '@tidemark/net';
+import { until } from '../../../test/eventually.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
@@ -32,10 +33,6 @@ function framed(message: Buffer, isCompressed = false): Buffer {
 const allFramed = (isCompressed = false): Buffer =>
   Buffer.concat(messages.map((each) => framed(each, isCompressed)));
 const areIntact = (got: readonly Buffer[]): boolean => Buffer.concat(got).equals(Buffer.concat(messages));
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(setImmediate);
-}
 
 describe('pooled gRPC messages', () => {
   let pool: BufferPool;

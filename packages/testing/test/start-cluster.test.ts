@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
+import { until } from '../../../test/eventually.ts';
 
 const isAlive = (pid: number): boolean => {
   try {
@@ -38,13 +38,11 @@ describe('startCluster', function () {
       const [topic] = await admin.describeTopics(['orders']);
       return topic!.partitions[0]!.leaderId;
     };
-    const inSync = async (count: number): Promise<void> => {
-      for (;;) {
+    const inSync = (count: number): Promise<void> =>
+      until(async () => {
         const [topic] = await admin.describeTopics(['orders']);
-        if (topic!.partitions[0]!.inSyncReplicas.length === count) return;
-        await setTimeout(20);
-      }
-    };
+        return topic!.partitions[0]!.inSyncReplicas.length === count;
+      });
 
     it('delivers the first record to a new group', async () => {
       await producer.send({ topic: 'orders', value: 'tea' });
@@ -74,7 +72,7 @@ describe('startCluster', function () {
         const broker = cluster.broker(led);
         const { address } = broker;
         await broker[begin]();
-        while ((await leader()) === led) await setTimeout(20);
+        await until(async () => (await leader()) !== led);
         await producer.send({ topic: 'orders', value: what });
         await broker[end]();
         await inSync(3);
@@ -123,6 +121,6 @@ describe('startCluster', function () {
     const { pid, folder } = JSON.parse(line) as { readonly pid: number; readonly folder: string };
     expect([isAlive(pid), existsSync(folder)]).to.deep.equal([true, true]);
     test.kill('SIGKILL');
-    while (isAlive(pid) || existsSync(folder)) await setTimeout(20);
+    await until(() => !isAlive(pid) && !existsSync(folder));
   });
 });

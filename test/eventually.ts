@@ -1,0 +1,36 @@
+// Polling for tests in real time, where no event announces a change. Tests on a simulated clock advance the clock instead.
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const POLL_MS = 20;
+
+/** Resolves when `condition` is true. Rejects if it throws, or after `withinMs`. */
+export async function until(condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
+  const deadlineMs = performance.now() + withinMs;
+  while (!(await condition())) {
+    if (performance.now() >= deadlineMs)
+      throw new Error(`not true within ${withinMs} ms: ${String(condition)}`);
+    await sleep(POLL_MS);
+  }
+}
+
+/** Returns the first result of `probe` other than undefined. Unlike `until`, it retries after errors, such as those of a failover. */
+export async function eventually<T>(
+  what: string,
+  withinMs: number,
+  probe: () => Promise<T | undefined> | T | undefined,
+): Promise<T> {
+  let found: T | undefined;
+  let lastError = '';
+  const isFound = async (): Promise<boolean> => {
+    try {
+      found = await probe();
+    } catch (error) {
+      lastError = `; last error: ${String(error)}`;
+    }
+    return found !== undefined;
+  };
+  await until(isFound, withinMs).catch(() => {
+    throw new Error(`not seen within ${withinMs} ms: ${what}${lastError}`);
+  });
+  return found!;
+}
