@@ -1,5 +1,6 @@
 // `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary folder.
 import { createRequire } from 'node:module';
+import { LocalCluster, type NodeSpec } from '@tidemark/launcher';
 import { Guard } from './guard.ts';
 import { TestBroker } from './test-broker.ts';
 import { testSettings } from './test-settings.ts';
@@ -82,17 +83,25 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const cluster = new TestCluster(guard, brokers);
   try {
     const voters = count === 1 ? [] : await guard.call('link', count);
-    for (let id = 1; id <= count; id++) {
-      brokers.push(
-        new TestBroker({
-          id,
-          command,
-          guard,
-          voters: voters[id - 1],
-          settings: { ...testSettings, ...settings },
-        }),
-      );
-    }
+    const specOf = (id: number): NodeSpec => ({
+      id,
+      directory: `broker-${id}`,
+      // Peers connect through the guard, so the system can choose all ports.
+      ports: { CLIENT: 0, PEER: 0 },
+      onSpawn: (pid) => cluster.broker(id).onSpawn(pid),
+      onListening: (listeners) => cluster.broker(id).onListening(listeners),
+    });
+    const { nodes } = await LocalCluster.create({
+      command: [command],
+      directory: guard.folder,
+      isBackground: true,
+      nodes: Array.from({ length: count }, (_, at) => specOf(at + 1)),
+      settings: { ...testSettings, ...settings },
+      ...(count === 1
+        ? { listeners: ['CLIENT'] }
+        : { votersSeenBy: (id) => Promise.resolve(voters[id - 1]!) }),
+    });
+    brokers.push(...nodes.map((node) => new TestBroker(node, guard)));
     await Promise.all(brokers.map((broker) => broker.start()));
     return cluster;
   } catch (error) {

@@ -1,17 +1,6 @@
 // One broker of a test cluster: a server process that can be killed, frozen, isolated and restarted.
-import { join } from 'node:path';
-import { ServerProcess } from '@tidemark/launcher';
+import type { Listeners, LocalNode } from '@tidemark/launcher';
 import type { Guard } from './guard.ts';
-
-export interface BrokerOptions {
-  readonly id: number;
-  /** The script of the `tidemark` command. */
-  readonly command: string;
-  readonly guard: Guard;
-  readonly settings: Readonly<Record<string, string>>;
-  /** `controller.quorum.voters`, or undefined in a cluster with one broker. */
-  readonly voters: string | undefined;
-}
 
 /**
  * One broker of a test cluster, with methods that inject faults.
@@ -23,41 +12,31 @@ export interface BrokerOptions {
  */
 export class TestBroker {
   readonly id: number;
-  readonly #server: ServerProcess;
+  readonly #server: LocalNode;
   readonly #guard: Guard;
   readonly #hasPeers: boolean;
   /** Rejects the current start. */
   #fail: (error: unknown) => void = () => undefined;
 
   /** @internal */
-  constructor({ id, command, guard, settings, voters }: BrokerOptions) {
-    this.id = id;
+  constructor(server: LocalNode, guard: Guard) {
+    this.id = server.id;
+    this.#server = server;
     this.#guard = guard;
-    this.#hasPeers = voters !== undefined;
-    this.#server = new ServerProcess(join(guard.folder, `broker-${id}`), {
-      command: [command],
-      isBackground: true,
-      settings: (previous) => {
-        const client = `CLIENT://${previous?.CLIENT ?? '127.0.0.1:0'}`;
-        return {
-          'node.id': `${id}`,
-          // Peers connect through the guard, so this port can change at each start.
-          ...(voters === undefined
-            ? { listeners: client }
-            : { listeners: `${client},PEER://127.0.0.1:0`, 'controller.quorum.voters': voters }),
-          ...settings,
-        };
-      },
-      onSpawn: (pid) => {
-        guard.call('watch', pid).catch(this.#fail);
-        // If the whole cluster is being stopped, the guard may already have exited.
-        void this.#server.ended().then(() => guard.call('forget', pid).catch(() => undefined));
-      },
-      onListening: ({ PEER }) => {
-        if (PEER === undefined) return;
-        guard.call('moveTo', id, Number(PEER.slice(PEER.lastIndexOf(':') + 1))).catch(this.#fail);
-      },
-    });
+    this.#hasPeers = server.ports.PEER !== undefined;
+  }
+
+  /** @internal */
+  onSpawn(pid: number): void {
+    this.#guard.call('watch', pid).catch(this.#fail);
+    // If the whole cluster is being stopped, the guard may already have exited.
+    void this.#server.ended().then(() => this.#guard.call('forget', pid).catch(() => undefined));
+  }
+
+  /** @internal */
+  onListening({ PEER }: Listeners): void {
+    if (PEER === undefined) return;
+    this.#guard.call('moveTo', this.id, Number(PEER.slice(PEER.lastIndexOf(':') + 1))).catch(this.#fail);
   }
 
   /** `host:port` for clients. Stays the same after a restart. */

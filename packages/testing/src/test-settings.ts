@@ -1,13 +1,11 @@
 // Default broker settings for tests: short timeouts, and no delays for syncing disks or for additional group members.
+import { FAST_FAILOVER } from '@tidemark/launcher';
 
 export const testSettings: Readonly<Record<string, string>> = {
   'cluster.id': 'test',
   'logging.level': 'warn',
   // A killed broker is replaced within 1 s. An isolated or frozen one is replaced when its session expires.
-  'controller.quorum.election.timeout.ms': '300',
-  'controller.quorum.fetch.timeout.ms': '600',
-  'broker.session.timeout.ms': '2000',
-  'broker.heartbeat.interval.ms': '300',
+  ...FAST_FAILOVER,
   // The data is removed after the test, so it does not have to survive a crash of the machine. It still survives a killed broker.
   'flush.policy': 'os',
   // Assigns partitions to the first member of a group without delay.
