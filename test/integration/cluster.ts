@@ -1,80 +1,38 @@
-// A cluster of real processes on this machine. Each node is a `tidemark server` with its own directory and ports, which it keeps when it is
-// killed, frozen or loses its disk. `dispose` ends all processes by pid and removes all files.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+// The launcher's `LocalCluster` for tests: it runs this build, and has clients for the cluster and for each node.
+import { rm } from 'node:fs/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { Admin } from '@tidemark/client';
 import { Channel, clusterService, quorumService, type CallDefinition } from '@tidemark/grpc';
-import { freePorts, type LogLine } from '@tidemark/launcher';
+import {
+  FAST_FAILOVER,
+  LocalCluster,
+  type ListenerName,
+  type LocalClusterOptions,
+  type LocalNode,
+  type LogLine,
+  type Roles,
+} from '@tidemark/launcher';
 import type {
   DescribeClusterResponseOutput as DescribedCluster,
   DescribeQuorumResponseOutput as DescribedQuorum,
 } from '@tidemark/messages';
-import { runCommand, ServerProcess, type CommandResult } from './start-server.ts';
+import { eventually } from '../eventually.ts';
+import { processOptions, runInProcess, type CommandResult, type ServerOptions } from './start-server.ts';
 
-export type Roles = 'broker,controller' | 'controller' | 'broker';
+export { eventually, FAST_FAILOVER as HASTY };
 
-export interface NodeSpec {
-  readonly id: number;
-  /** Default: both. */
-  readonly roles?: Roles;
-  /** Settings of this node, which override those of the cluster. */
-  readonly settings?: Readonly<Record<string, string>>;
-  /** The node is not started with the others. If it is a controller, `controller.quorum.voters` does not contain it. */
-  readonly joinsLater?: boolean;
-}
-
-export interface ClusterOptions {
-  readonly nodes: readonly NodeSpec[];
-  readonly settings?: Readonly<Record<string, string>>;
-  /** Node.js options, such as `--cpu-prof`. */
-  readonly nodeOptions?: readonly string[];
-  /** Additional environment variables of all nodes. */
-  readonly environment?: Readonly<Record<string, string>> | undefined;
-  /**
-   * Returns `controller.quorum.voters` for a node, given the peer ports of all nodes. Tests use it to put their own links between nodes.
-   */
-  readonly votersSeenBy?: (id: number, peerPorts: ReadonlyMap<number, number>) => Promise<string>;
+export interface ClusterOptions extends ServerOptions, Pick<LocalClusterOptions, 'nodes' | 'votersSeenBy'> {
   /** Credentials of the test's clients. Default: plaintext. */
   readonly credentials?: ChannelCredentials;
   /** Each node has a listener for Kafka clients. */
   readonly hasKafka?: boolean;
-  /** Each node also has an HTTP listener, on another port after each start. */
+  /** Each node has an HTTP listener. */
   readonly hasHttp?: boolean;
 }
 
-/** Short timeouts, for tests that do not depend on the defaults. */
-export const HASTY: Readonly<Record<string, string>> = {
-  'controller.quorum.election.timeout.ms': '300',
-  'controller.quorum.fetch.timeout.ms': '600',
-  'broker.session.timeout.ms': '2000',
-  'broker.heartbeat.interval.ms': '300',
-};
+type ChannelOptions = Pick<ClusterOptions, 'credentials'>;
 
-const POLL_MS = 20;
 const TRIES = 4;
-
-/** Calls `look` repeatedly until it returns a value other than undefined. After `withinMs` it throws an error with `what`. */
-export async function eventually<T>(
-  what: string,
-  withinMs: number,
-  look: () => Promise<T | undefined> | T | undefined,
-): Promise<T> {
-  const deadline = performance.now() + withinMs;
-  let last = '';
-  for (;;) {
-    try {
-      const found = await look();
-      if (found !== undefined) return found;
-    } catch (error) {
-      last = `; at last: ${String(error)}`;
-    }
-    if (performance.now() >= deadline) throw new Error(`within ${withinMs} ms not seen: ${what}${last}`);
-    await pause(POLL_MS);
-  }
-}
 
 export class ClusterNode {
   readonly id: number;
@@ -82,34 +40,21 @@ export class ClusterNode {
   /** `host:port`, also for the next one. */
   readonly address: string;
   readonly peerAddress: string;
-  readonly server: ServerProcess;
+  readonly server: LocalNode;
   readonly #channel: Channel;
 
-  constructor(
-    id: number,
-    roles: Roles,
-    ports: NodePorts,
-    server: ServerProcess,
-    channel: Pick<ClusterOptions, 'credentials'> = {},
-  ) {
-    this.id = id;
-    this.roles = roles;
-    this.address = `127.0.0.1:${ports.client}`;
-    this.peerAddress = `127.0.0.1:${ports.peer}`;
+  constructor(server: LocalNode, channel: ChannelOptions) {
+    this.id = server.id;
+    this.roles = server.roles;
+    this.address = `127.0.0.1:${server.ports.CLIENT!}`;
+    this.peerAddress = `127.0.0.1:${server.ports.PEER!}`;
     this.server = server;
     this.#channel = new Channel(this.address, { maxReconnectBackoffMs: 100, ...channel });
   }
 
   /** Resolves when the node accepts clients. If another process temporarily uses a port that the node had before, it retries. */
-  async start({ patient = true }: { readonly patient?: boolean } = {}): Promise<void> {
-    for (let tries = 1; ; tries++) {
-      try {
-        await this.server.start();
-        return;
-      } catch (error) {
-        if (!patient || !isPortTaken(error) || tries === TRIES) throw error;
-      }
-    }
+  start(): Promise<void> {
+    return this.server.restart();
   }
 
   /** Resolves when the node accepts clients. Restarts the process if it ends before that, like a supervisor. */
@@ -160,60 +105,29 @@ export class ClusterNode {
   }
 }
 
-interface NodePorts {
-  readonly client: number;
-  readonly peer: number;
-  /** Undefined without a Kafka listener. */
-  readonly kafka?: number;
-}
-
 export class Cluster {
   readonly nodes: readonly ClusterNode[];
   /** `controller.quorum.voters` in the configuration of the nodes. */
   readonly voters: string;
-  readonly #directory: string;
+  readonly #local: LocalCluster;
   readonly #admins: Admin[] = [];
-  readonly #channel: Pick<ClusterOptions, 'credentials'>;
+  readonly #channel: ChannelOptions;
 
-  private constructor(
-    directory: string,
-    options: ClusterOptions,
-    ports: readonly NodePorts[],
-    seen: ReadonlyMap<number, string>,
-  ) {
-    this.#directory = directory;
-    this.#channel = channelOf(options);
-    this.voters = options.nodes
-      .flatMap(({ id, roles, joinsLater = false }, at) =>
-        roles === 'broker' || joinsLater ? [] : [`${id}@127.0.0.1:${ports[at]!.peer}`],
-      )
-      .join(',');
-    this.nodes = options.nodes.map((spec, at) => this.#node(spec, ports[at]!, options, seen.get(spec.id)));
+  private constructor(local: LocalCluster, { credentials }: ChannelOptions) {
+    this.#local = local;
+    this.#channel = credentials === undefined ? {} : { credentials };
+    this.voters = local.voters;
+    this.nodes = local.nodes.map((node) => new ClusterNode(node, this.#channel));
   }
 
-  /**
-   * Resolves when all nodes accept clients, except those that join later. If another process has taken a port meanwhile, it starts again
-   * with other ports.
-   */
+  /** Resolves when all nodes accept clients, except those that join later. */
   static async start(options: ClusterOptions): Promise<Cluster> {
-    for (let tries = 1; ; tries++) {
-      const directory = await mkdtemp(join(tmpdir(), 'tidemark-cluster-'));
-      const ports = await reservePorts(options);
-      const peerPorts = new Map(options.nodes.map(({ id }, at) => [id, ports[at]!.peer]));
-      const seen = new Map<number, string>();
-      if (options.votersSeenBy !== undefined) {
-        for (const { id } of options.nodes) seen.set(id, await options.votersSeenBy(id, peerPorts));
-      }
-      const cluster = new Cluster(directory, options, ports, seen);
-      const first = cluster.nodes.filter((_, at) => options.nodes[at]!.joinsLater !== true);
-      const started = await Promise.allSettled(first.map((node) => node.start({ patient: false })));
-      const failed = started.flatMap((result) =>
-        result.status === 'rejected' ? [result.reason as Error] : [],
-      );
-      if (failed.length === 0) return cluster;
-      await cluster.dispose();
-      if (!failed.some(isPortTaken) || tries === TRIES) throw failed[0]!;
-    }
+    const listeners: ListenerName[] = ['CLIENT', 'PEER'];
+    if (options.hasKafka === true) listeners.push('KAFKA');
+    if (options.hasHttp === true) listeners.push('HTTP');
+    const settings = { 'cluster.id': 'test-cluster', ...options.settings };
+    const local = await LocalCluster.start({ ...options, ...processOptions(options), listeners, settings });
+    return new Cluster(local, options);
   }
 
   node(id: number): ClusterNode {
@@ -234,12 +148,9 @@ export class Cluster {
     return admin;
   }
 
-  /** Runs `tidemark ARGS --brokers ...`. */
+  /** Runs `tidemark ARGS --brokers ...` in this process. */
   cli(args: readonly string[], input?: string): Promise<CommandResult> {
-    return runCommand(
-      [...args, '--brokers', this.addresses().join(',')],
-      input === undefined ? {} : { input },
-    );
+    return runInProcess([...args, '--brokers', this.addresses().join(',')], input);
   }
 
   /** The node that leads the quorum, confirmed by a linearizable read (read index). */
@@ -258,13 +169,13 @@ export class Cluster {
 
   /** The stderr output of all nodes, for failed tests. */
   get stderr(): string {
-    return this.nodes.map(({ id, server }) => `--- node ${id}\n${server.stderr}`).join('');
+    return this.#local.stderr;
   }
 
   async dispose(): Promise<void> {
     await Promise.all(this.#admins.map((admin) => admin.close()));
     await Promise.all(this.nodes.map((node) => node.dispose()));
-    await rm(this.#directory, { recursive: true, force: true });
+    await this.#local.dispose();
   }
 
   async #leader(except: ClusterNode | undefined): Promise<ClusterNode | undefined> {
@@ -278,44 +189,7 @@ export class Cluster {
       return answer.status === 'fulfilled' && answer.value.error === null && answer.value.nodeId === id;
     });
   }
-
-  #node(spec: NodeSpec, ports: NodePorts, shared: ClusterOptions, voters: string = this.voters): ClusterNode {
-    const { id, roles = 'broker,controller', settings = {} } = spec;
-    const server = new ServerProcess(join(this.#directory, `node-${id}`), {
-      settings: {
-        'cluster.id': 'test-cluster',
-        'node.id': `${id}`,
-        'process.roles': roles,
-        'controller.quorum.voters': voters,
-        listeners: listenersOn(ports) + (shared.hasHttp === true ? ',HTTP://127.0.0.1:0' : ''),
-        ...shared.settings,
-        ...settings,
-      },
-      nodeOptions: shared.nodeOptions ?? [],
-      environment: shared.environment,
-    });
-    return new ClusterNode(id, roles, ports, server, channelOf(shared));
-  }
 }
-
-const channelOf = ({ credentials }: ClusterOptions): Pick<ClusterOptions, 'credentials'> =>
-  credentials === undefined ? {} : { credentials };
-
-async function reservePorts({ nodes, hasKafka = false }: ClusterOptions): Promise<readonly NodePorts[]> {
-  const each = hasKafka ? 3 : 2;
-  const ports = await freePorts(each * nodes.length);
-  return nodes.map((_, at) => {
-    const [client, peer, kafka] = ports.slice(each * at, each * (at + 1));
-    return { client: client!, peer: peer!, ...(kafka === undefined ? {} : { kafka }) };
-  });
-}
-
-function listenersOn({ client, peer, kafka }: NodePorts): string {
-  const grpc = `CLIENT://127.0.0.1:${client},PEER://127.0.0.1:${peer}`;
-  return kafka === undefined ? grpc : `${grpc},KAFKA://127.0.0.1:${kafka}`;
-}
-
-const isPortTaken = (error: unknown): boolean => String(error).includes('the port is in use');
 
 /** Formats durations as `what: n=10 p50=... p99=... max=... ms`. */
 export function figures(what: string, durationsMs: readonly number[]): string {

@@ -9,7 +9,13 @@ import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial } from '@tidemark/net';
 import { Authority, type Identity } from './certificates.ts';
 import { eventually } from './cluster.ts';
-import { runCommand, startServer, type CommandResult, type ServerProcess } from './start-server.ts';
+import {
+  runCommand,
+  runInProcess,
+  startServer,
+  type CommandResult,
+  type ServerProcess,
+} from './start-server.ts';
 
 describe('a cluster with SASL users', function () {
   this.timeout(180_000);
@@ -59,13 +65,13 @@ describe('a cluster with SASL users', function () {
   });
 
   const operate = (args: readonly string[], input?: string): Promise<CommandResult> =>
-    runCommand(
+    runInProcess(
       [
         ...args,
         ...['--brokers', addresses['CLIENT_ADMIN']!, '--tls-ca', authority.file],
         ...['--tls-cert', operator.certificate, '--tls-key', operator.key],
       ],
-      input === undefined ? {} : { input },
+      input,
     );
   const must = async (args: readonly string[], input?: string): Promise<string> => {
     const { code, stdout, stderr } = await operate(args, input);
@@ -76,10 +82,7 @@ describe('a cluster with SASL users', function () {
 
   const properties = (): string => join(folder, 'client.properties');
   const asAnn = (args: readonly string[], input?: string): Promise<CommandResult> =>
-    runCommand(
-      [...args, '--brokers', addresses['CLIENT']!, '--command-config', properties()],
-      input === undefined ? {} : { input },
-    );
+    runInProcess([...args, '--brokers', addresses['CLIENT']!, '--command-config', properties()], input);
   const asAnnIs = () => ({
     'security.protocol': 'SASL_SSL' as const,
     'sasl.username': 'ann',

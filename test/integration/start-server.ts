@@ -2,20 +2,17 @@
 // the build in `packages/cli/dist`.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { cleanEnvironment, ServerProcess as Server } from '@tidemark/launcher';
 
 export { cleanEnvironment };
 
-const root = new URL('../../', import.meta.url);
-/** `make test` bundles the command, so that it starts faster. */
-export const CLI = fileURLToPath(
-  new URL(process.env['TIDEMARK_COMMAND'] ?? 'packages/cli/dist/main.js', root),
-);
+/** In `make test`, this is a bundle that starts faster. */
+export const CLI = createRequire(import.meta.url).resolve('@tidemark/cli/command');
 
 export interface ServerOptions {
   /** Broker settings by name. `listeners` and `log.dirs` have defaults. */
@@ -26,14 +23,18 @@ export interface ServerOptions {
   readonly environment?: Readonly<Record<string, string>> | undefined;
 }
 
+/** Tells the launcher to run this build. */
+export function processOptions({ nodeOptions = [], environment }: ServerOptions): {
+  command: string[];
+  environment: NodeJS.ProcessEnv;
+} {
+  return { command: [...nodeOptions, CLI], environment: { ...cleanEnvironment(), ...environment } };
+}
+
 /** A `tidemark server` process of this build. */
 export class ServerProcess extends Server {
-  constructor(directory: string, { settings = {}, nodeOptions = [], environment }: ServerOptions) {
-    super(directory, {
-      command: [...nodeOptions, CLI],
-      settings,
-      environment: { ...cleanEnvironment(), ...environment },
-    });
+  constructor(directory: string, options: ServerOptions) {
+    super(directory, { ...options, ...processOptions(options) });
   }
 
   /** Runs `tidemark ARGS --brokers ...` in this process. */
