@@ -1,11 +1,14 @@
-// Runs the tests in parts, each in a Mocha process, and prints the output of a part when it is done. The last lines name the slow and the failed
-// tests, because a log may be cut, and have the sum: `N passed, N failed`.
+// Runs test files from a queue in a few processes, and prints the output of each file when it is done. The last lines name the slow and the
+// failed tests, because a log may be cut, and have the sum: `N passed, N failed`.
 //
 //   node tools/build/run-tests.js PATTERN...
 //   node tools/build/run-tests.js --fast       only the tests on a simulated clock, without the exhaustive ones
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { build } from 'esbuild';
+import { readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 
 const SIMULATED =
   '{packages,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,node,simulation}/test/**/*.test.ts';
@@ -18,110 +21,105 @@ const EXHAUSTIVE = [
   'packages/quorum/test/quorum-crash.test.ts',
   'tools/simulation/test/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
 ];
-const STORAGE = 'packages/{log,quorum,replica,coordinators,node}/test/**/*.test.ts';
-/** The longest part comes first, so that the processes end at about the same time. A file belongs to the first part that matches it. */
-const SIMULATED_PARTS = [
-  'tools/simulation/test/cluster/**/*.test.ts',
+/**
+ * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
+ * neighbors, so that only one process has to optimize it.
+ */
+const FIRST = [
+  'tools/simulation/test/**/*.test.ts',
+  'packages/{node,coordinators,replica,quorum}/test/**/*.test.ts',
   'packages/log/test/**/*.test.ts',
-  '{packages,tools}/{quorum,replica,coordinators,node,simulation}/test/**/*.test.ts',
-  'packages/{controller,replication}/test/**/*.test.ts',
-  SIMULATED,
-];
-/** The same for tests in real time. The files that no part matches are the last part. */
-const REAL_TIME_PARTS = [
-  'test/integration/{cli-*,dev-cluster,packages,queue-concepts,tasks}.test.ts',
-  'test/integration/cluster-*.test.ts',
   'test/integration/**/*.test.ts',
-  'packages/broker/test/**/*.test.ts',
-  'packages/kafka/test/**/*.test.ts',
+  'packages/{testing,kafka,broker}/test/**/*.test.ts',
 ];
+
+const { mocha } = JSON.parse(readFileSync('package.json', 'utf8'));
+const NODE_OPTIONS = mocha['node-option'].map((option) => `--${option}`);
+/** @typedef {{ nodeOptions: readonly string[], timeoutMs: number }} Kind */
 /** Most objects of a simulation are short-lived. A larger young generation halves the cost of garbage collection. */
-const SIMULATED_OPTIONS = ['--node-option=max-semi-space-size=64', '--timeout', '120000'];
-const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/gm;
-const NAMED = /^(?:SLOW|FAILED) .*$/gm;
+const SIMULATED_TIME = { nodeOptions: ['--max-semi-space-size=64'], timeoutMs: 120_000 };
+/** With this condition, `@tidemark/cli/command` is the result of `bundle-command.js`. */
+const REAL_TIME = { nodeOptions: ['--conditions=@tidemark/bundle'], timeoutMs: mocha.timeout };
 
-const write = (/** @type {string} */ text) => void process.stdout.write(text);
+/** The last line of the output for a file. */
+const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
+const NAMED = /^(?:SLOW|FAILED) /;
 
-/** @param {readonly string[]} args */
-async function mocha(args) {
-  const child = spawn('node_modules/.bin/mocha', args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  let text = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8');
-    stream.on('data', (/** @type {string} */ part) => {
-      text += part;
-    });
+const totals = { passed: 0, failed: 0, skipped: 0 };
+const named = [];
+const write = (/** @type {readonly string[]} */ lines) => void process.stdout.write(`${lines.join('\n')}\n`);
+const filesOf = (/** @type {readonly string[]} */ patterns) =>
+  new Set(patterns.flatMap((pattern) => lookupFiles(pattern, ['ts'])));
+
+/** @param {readonly string[]} patterns */
+function inOrder(patterns) {
+  const files = filesOf(patterns);
+  return [...filesOf([...FIRST, ...patterns])].filter((file) => files.has(file));
+}
+
+/**
+ * Runs files in one process until `next` has no more. If the process dies, its file fails and another process continues.
+ * @param {Kind} kind
+ * @param {() => string | undefined} next
+ */
+async function work(kind, next) {
+  let file = next();
+  if (file === undefined) return;
+  const args = [...NODE_OPTIONS, ...kind.nodeOptions, 'tools/build/test-worker.js', `${kind.timeoutMs}`];
+  const worker = spawn(process.execPath, args);
+  const closed = once(worker, 'close');
+  const output = [];
+  worker.stdin.on('error', (error) => output.push(String(error)));
+  createInterface({ input: worker.stderr }).on('line', (line) => output.push(line));
+  worker.stdin.write(`${file}\n`);
+  for await (const line of createInterface({ input: worker.stdout })) {
+    const counts = COUNTS.exec(line);
+    if (counts === null) {
+      if (line !== '') (NAMED.test(line) ? named : output).push(line);
+      continue;
+    }
+    totals.passed += Number(counts[1]);
+    totals.failed += Number(counts[2]);
+    totals.skipped += Number(counts[3] ?? 0);
+    write(['', file, ...output.splice(0)]);
+    file = next();
+    if (file === undefined) worker.stdin.end();
+    else worker.stdin.write(`${file}\n`);
   }
-  const [code] = await once(child, 'close');
-  write(text);
-  const counts = [...text.matchAll(COUNTS)]
-    .at(-1)
-    ?.slice(1)
-    .map((count) => Number(count ?? 0));
-  return { code, text, counts };
+  const [code, signal] = await closed;
+  write(output);
+  if (code === 0 && file === undefined) return;
+  totals.failed++;
+  named.push(`FAILED ${file ?? 'after the last file'}: the test process exited with ${code ?? signal}`);
+  await work(kind, next);
+}
+
+async function fastTests() {
+  const exhaustive = filesOf(EXHAUSTIVE);
+  const files = inOrder([SIMULATED]).filter((file) => !exhaustive.has(file));
+  await Promise.all([work(SIMULATED_TIME, () => files.shift()), work(SIMULATED_TIME, () => files.pop())]);
 }
 
 /**
- * Joins the files of the `tidemark` command, which halves its start time. The tests start it hundreds of times. Native modules and those that load
- * files of their own stay outside.
+ * Tests in real time wait for about half of the time, so three of them and one simulation fill two cores. With more processes their timeouts
+ * would expire. When they are done, a second process simulates.
+ * @param {readonly string[]} patterns
  */
-async function bundleCommand() {
-  await build({
-    entryPoints: ['packages/cli/dist/main.js'],
-    outdir: 'packages/cli/dist/bundle',
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    external: ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'level', 'lz4-napi', 'snappy', 'yaml'],
-    // CommonJS modules in the bundle need it.
-    banner: {
-      js: "import { createRequire as requireFrom } from 'module'; const require = requireFrom(import.meta.url);",
-    },
-    logLevel: 'warning',
-  });
-  process.env['TIDEMARK_COMMAND'] = 'packages/cli/dist/bundle/main.js';
-}
-
-const ignoring = (/** @type {readonly string[]} */ patterns) =>
-  patterns.flatMap((each) => ['--ignore', each]);
-
-function fastTests() {
-  return Promise.all([
-    mocha([...SIMULATED_OPTIONS, ...ignoring(EXHAUSTIVE), STORAGE]),
-    mocha([...SIMULATED_OPTIONS, ...ignoring([...EXHAUSTIVE, STORAGE]), SIMULATED]),
+async function allTests(patterns) {
+  const files = inOrder(patterns);
+  const onSimulatedTime = filesOf([SIMULATED]);
+  const simulated = files.filter((file) => onSimulatedTime.has(file));
+  const real = files.filter((file) => !onSimulatedTime.has(file));
+  const bundled = promisify(execFile)(process.execPath, ['tools/build/bundle-command.js']);
+  const inRealTime = Array.from({ length: 3 }, () => bundled.then(() => work(REAL_TIME, () => real.shift())));
+  await Promise.all([
+    ...inRealTime,
+    work(SIMULATED_TIME, () => simulated.shift()),
+    Promise.race(inRealTime).then(() => work(SIMULATED_TIME, () => simulated.pop())),
   ]);
 }
 
-/**
- * Tests in real time wait for about half of the time, so two of them and one simulation fill two cores. With more processes their timeouts
- * would expire.
- */
-async function allTests() {
-  await bundleCommand();
-  const simulated = SIMULATED_PARTS.map((part, at) => [
-    ...SIMULATED_OPTIONS,
-    ...ignoring(SIMULATED_PARTS.slice(0, at)),
-    part,
-  ]);
-  const realTime = [
-    ...REAL_TIME_PARTS.map((part, at) => [...ignoring(REAL_TIME_PARTS.slice(0, at)), part]),
-    [...ignoring([SIMULATED, ...REAL_TIME_PARTS]), ...process.argv.slice(2)],
-  ];
-  const work = async (/** @type {string[][][]} */ ...queues) => {
-    const runs = [];
-    for (const queue of queues) while (queue.length > 0) runs.push(await mocha(queue.shift()));
-    return runs;
-  };
-  const runs = await Promise.all([work(realTime, simulated), work(realTime), work(simulated, realTime)]);
-  return runs.flat();
-}
-
-const runs = await (process.argv[2] === '--fast' ? fastTests() : allTests());
-const [passed, failed, skipped] = [0, 1, 2].map((at) =>
-  runs.reduce((sum, { counts }) => sum + (counts?.[at] ?? 0), 0),
-);
-write('\n');
-for (const { text } of runs) for (const [line] of text.matchAll(NAMED)) write(`${line}\n`);
-write(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}\n`);
-process.exitCode = runs.every(({ code }) => code === 0) ? 0 : 1;
+await (process.argv[2] === '--fast' ? fastTests() : allTests(process.argv.slice(2)));
+const { passed, failed, skipped } = totals;
+write([...named, `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`]);
+process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
