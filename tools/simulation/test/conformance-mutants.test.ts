@@ -33,20 +33,20 @@ import {
   type KeyValueStoreUnderTest,
 } from '@tidemark/simulation';
 
-async function failures<T>(
+/** The name of the first case that fails. */
+async function firstFailure<T>(
   suite: readonly ConformanceCase<T>[],
   make: () => T,
   clock?: SimClock,
-): Promise<string[]> {
-  const failed: string[] = [];
+): Promise<string | undefined> {
   for (const { name, run } of suite) {
     try {
       await (clock === undefined ? run(make) : clock.settle(run(make)));
     } catch {
-      failed.push(name);
+      return name;
     }
   }
-  return failed;
+  return undefined;
 }
 
 const bound = <T extends object>(target: T, changed: Partial<T>): T =>
@@ -460,25 +460,25 @@ const keyValueCrashMutants: Readonly<Record<string, (store: SimKeyValueStore) =>
 
 describe('conformance suites', () => {
   it('accept correct implementations', async () => {
-    expect(await failures(diskConformance, () => onDisk(() => ({})))).to.deep.equal([]);
+    expect(await firstFailure(diskConformance, () => onDisk(() => ({})))).to.equal(undefined);
     const clock = new SimClock();
     const sound = keyValueWorld(() => ({}), clock);
-    expect(await failures(keyValueConformance, sound, clock)).to.deep.equal([]);
+    expect(await firstFailure(keyValueConformance, sound, clock)).to.equal(undefined);
   });
   for (const [name, make] of Object.entries(diskMutants)) {
     it(`detect a disk that ${name}`, async () => {
-      expect(await failures(diskConformance, make)).not.to.be.empty;
+      expect(await firstFailure(diskConformance, make)).to.be.a('string');
     });
   }
   for (const [name, make] of Object.entries(clockMutants)) {
     it(`detect a clock that ${name}`, async () => {
       const clock = make();
-      expect(await failures<Clock>(clockConformance, () => clock, clock)).not.to.be.empty;
+      expect(await firstFailure<Clock>(clockConformance, () => clock, clock)).to.be.a('string');
     });
   }
   for (const [name, make] of Object.entries(prngMutants)) {
     it(`detect a generator that ${name}`, async () => {
-      expect(await failures(prngConformance, make)).not.to.be.empty;
+      expect(await firstFailure(prngConformance, make)).to.be.a('string');
     });
   }
   const keyValueWorld =
@@ -500,7 +500,7 @@ describe('conformance suites', () => {
   for (const [name, change] of Object.entries(keyValueMutants)) {
     it(`detect a store that ${name}`, async () => {
       const clock = new SimClock();
-      expect(await failures(keyValueConformance, keyValueWorld(change, clock), clock)).not.to.be.empty;
+      expect(await firstFailure(keyValueConformance, keyValueWorld(change, clock), clock)).to.be.a('string');
     });
   }
   for (const [name, change] of Object.entries(keyValueCrashMutants)) {
@@ -513,7 +513,7 @@ describe('conformance suites', () => {
           survivor: (seed) => store.fork(crashModes[seed % 3]!, new SimPrng(seed), { clock }),
         };
       };
-      expect(await failures(keyValueCrashConformance, make, clock)).not.to.be.empty;
+      expect(await firstFailure(keyValueCrashConformance, make, clock)).to.be.a('string');
     });
   }
   for (const [name, change] of Object.entries(networkMutants)) {
@@ -528,7 +528,7 @@ describe('conformance suites', () => {
         };
         return { nodes: [join(1), join(2), join(3)] as const, limitBytes };
       };
-      expect(await failures(networkConformance, make, clock)).not.to.be.empty;
+      expect(await firstFailure(networkConformance, make, clock)).to.be.a('string');
     });
   }
 });
