@@ -5,12 +5,14 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { transformSync } from 'esbuild';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { eventually } from './cluster.ts';
 
 const SHOP = fileURLToPath(new URL('../../examples/shop/shop.ts', import.meta.url));
-const LOADER = new URL('../../tools/build/register-typescript.js', import.meta.url).href;
+/** Removing the types here saves each process a loader, which would double its CPU time. */
+const PROGRAM = transformSync(readFileSync(SHOP), { loader: 'ts', target: 'es2023' }).code;
 const WAIT_MS = 180_000;
 /** Killed workers are replaced sooner than by default. */
 const SETTINGS = {
@@ -33,7 +35,7 @@ describe('the example shop', function () {
 
   function start(command: 'order' | 'work'): ChildProcessWithoutNullStreams {
     const env = { ...process.env, TIDEMARK_BROKERS: cluster!.brokers.join() };
-    const child = spawn(process.execPath, ['--import', LOADER, SHOP, command], { env });
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', PROGRAM, SHOP, command], { env });
     createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
     child.stderr.on('data', (data) => (warnings += String(data)));
     children.push(child);

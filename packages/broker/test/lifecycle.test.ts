@@ -230,11 +230,9 @@ describe('the server process', function () {
     'process.exitCode = await runServer({ flags: JSON.parse(process.argv.at(-1)), announce: true });',
   ].join('\n');
   const serve = (flags: Readonly<Record<string, string>>): ChildProcess =>
-    spawn(
-      process.execPath,
-      [...process.execArgv, '--input-type=module', '-e', source, JSON.stringify(flags)],
-      { stdio: ['ignore', 'pipe', 'pipe'] },
-    );
+    spawn(process.execPath, ['--input-type=module', '-e', source, JSON.stringify(flags)], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
   const read = async (stream: NodeJS.ReadableStream | null): Promise<string> => {
     const chunks: string[] = [];
     for await (const chunk of stream!) chunks.push(String(chunk));
