@@ -13,7 +13,7 @@ export async function until(condition: () => boolean | Promise<boolean>, withinM
   }
 }
 
-/** Returns the first result of `probe` other than undefined. Unlike `until`, it retries after errors, such as those of a failover. */
+/** Returns the first result of `probe` other than undefined and false. Unlike `until`, it retries after errors, such as those of a failover. */
 export async function eventually<T>(
   what: string,
   withinMs: number,
@@ -27,7 +27,7 @@ export async function eventually<T>(
     } catch (error) {
       lastError = `; last error: ${String(error)}`;
     }
-    return found !== undefined;
+    return found !== undefined && found !== false;
   };
   await until(isFound, withinMs).catch(() => {
     throw new Error(`not seen within ${withinMs} ms: ${what}${lastError}`);
