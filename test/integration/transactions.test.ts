@@ -46,8 +46,8 @@ describe('transactions in a cluster', function () {
   ): Promise<void> => {
     const transaction = await producer.transaction();
     for (const topic of TOPICS) {
-      const messages = [0, 1, 2].map((partition) => ({ partition, value }));
-      await transaction.send({ topic, messages });
+      // If one of several brokers fails, kafkajs can send the records of the others again, with new sequence numbers.
+      for (const partition of [0, 1, 2]) await transaction.send({ topic, messages: [{ partition, value }] });
     }
     await transaction.sendOffsets({
       consumerGroupId: GROUP,
