@@ -1,18 +1,30 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
-.PHONY: pack publish verify check-format check-build check-lint check-types run-tests test test-fast build generate demo bench bench-client bench-groups bench-priorities bench-requests bench-schedules bench-scaling bench-single bench-transactions sim sim-regressions chaos chaos-check chaos-failover chaos-kafka chaos-streams chaos-transactions chaos-queue chaos-waiting soak hostile fuzz mutants test-clients test-compose test-differential test-upgrade test-watch demo-postgresql rolling-restart coverage clean format
+.DEFAULT_GOAL := help
+.PHONY: help build generate verify test test-fast suite sim mutants chaos bench demo pack publish clean
+# The steps of `verify` and `test`, which run in parallel.
+.PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 TSC := node node_modules/typescript-native/bin/tsc
+TSX := node --import=tsx --conditions=@tidemark/source
+# Only the command line sets these. Some systems have NAME in the environment.
+NAME :=
+ARGS :=
+
+help:
+	@awk -F ':.* ## ' '/^[a-z-]+:.* ## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
+	@echo
+	@echo "NAME=help lists the names. ARGS='...' passes options; ARGS=--help lists those of a suite, chaos test or benchmark."
 
 node_modules/.package-lock.json: package-lock.json .npmrc
 	npm ci
 	@touch $@
 
-build: node_modules/.package-lock.json
+build: node_modules/.package-lock.json ## Compile all packages
 	$(TSC) -b --stopBuildOnErrors
 	@chmod +x packages/cli/dist/main.js
 
-generate: node_modules/.package-lock.json
+generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table and the settings
 	node tools/build/sync-layers.js
 	node tools/build/sync-requests.js
 	node packages/grpc/generate.js
@@ -20,7 +32,7 @@ generate: node_modules/.package-lock.json
 	node packages/config/generate-config-docs.js
 	node --import=tsx packages/kafka/test/differential/generate-docs.ts
 
-verify: node_modules/.package-lock.json
+verify: node_modules/.package-lock.json ## Check formatting, generated files, types and lint
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types
 
 check-format:
@@ -42,7 +54,7 @@ check-types: check-build
 	$(TSC) -p tools/build/tsconfig.test.json
 
 # The slow checks run in parallel with the tests.
-test: node_modules/.package-lock.json
+test: node_modules/.package-lock.json ## Run verify and all tests
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint run-tests check-types
 
 # The tests are listed here instead of in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`.
@@ -51,165 +63,40 @@ TESTS = '{packages,tools}/*/test/**/*.test.ts' 'test/integration/**/*.test.ts'
 run-tests: check-build
 	node tools/build/run-tests.js $(TESTS)
 
-# The quick tests on simulated time, for use while you work.
-test-fast: build
+test-fast: build ## Run the quick tests on simulated time
 	node tools/build/run-tests.js --fast
 
-# Sends a file through a cluster, kills a leader halfway, and checks that every line arrived exactly once and in order.
-demo: build
-	node examples/demo/demo.js
+suite: build ## Run a test that needs other programs or takes minutes: NAME=compose
+	$(TSX) test/suites.js $(NAME) $(ARGS)
 
-# Stores orders in PostgreSQL and publishes their events, both or neither, while each of the processes is killed. Prints `skipped` if
-# PostgreSQL is not installed.
-demo-postgresql: build
-	node examples/postgresql/demo.js
+SIM_seeds = --seeds $(or $(SEEDS),100) --from $(or $(FROM),1) $(if $(EVENTS),--events $(EVENTS))
+SIM_regressions = --replay tools/simulation/test/regressions
+sim: build ## Simulate clusters with faults: SEEDS=100 FROM=1, or NAME=regressions
+	node tools/simulation/dist/cluster/main.js $(or $(SIM_$(or $(NAME),seeds)),$(error NAME must be seeds or regressions)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
 
-# Measures streams next to a warmed-up Kafka, and job queues next to BullMQ. Prints "skipped" for what needs a missing program: Go for streams,
-# Java and Maven for Kafka, redis-server for BullMQ. ONLY=streams or ONLY=queues selects a part. ARGS are the options of the first part that
-# runs. BEFORE: see bench-client.
-bench: build
-ifneq ($(ONLY),queues)
-	node tools/bench/dist/streams/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
-endif
-ifneq ($(ONLY),streams)
-	node tools/bench/dist/queues/main.js $(if $(ONLY),$(ARGS))
-endif
-
-# How long requests take until the reply, with workers of a consumer group and of a share group. Options: ARGS="--kinds queue --rates 1000"
-bench-requests: build
-	node tools/bench/dist/requests/main.js $(ARGS)
-
-# How long an urgent record takes to overtake the backlog of a share group. Options: ARGS="--backlogs 1000000,10000000"
-bench-priorities: build
-	node tools/bench/dist/priorities/main.js $(ARGS)
-
-# How late scheduled records are delivered. ROCKETMQ: a folder for RocketMQ's jars, which Maven downloads, to compare with its timer.
-bench-schedules: build
-	node tools/bench/dist/schedules/main.js $(if $(ROCKETMQ),--rocketmq $(ROCKETMQ)) $(ARGS)
-
-# How the cost of a broker grows with partitions, consumers, log size and connections. Options: ARGS="--only log --plot scaling.svg"
-bench-scaling: build
-	node tools/bench/dist/scaling/main.js $(ARGS)
-
-# The latency of one record at a time, with three replicas and with one. BEFORE: see bench-client.
-bench-single: build
-	node tools/bench/dist/single/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
-
-# Throughput and latency with Tidemark's own client, over gRPC. BEFORE: a checkout in which `make build` was run, to compare with.
-bench-client: build
-	node tools/bench/dist/client/main.js $(if $(BEFORE),--before $(BEFORE)) $(ARGS)
-
-# Compares joins of consumer groups and the workers of share groups with Kafka's, three brokers each. Needs Java and Maven.
-bench-groups: build
-	node tools/bench/dist/groups/main.js $(ARGS)
-
-# Compares transactions with those of Kafka, three brokers each, in ROUNDS alternating rounds. Needs Java and Maven.
-bench-transactions: build
-	node tools/bench/dist/transactions/main.js --rounds $(or $(ROUNDS),5) $(ARGS)
-
-# Simulates clusters with all kinds of faults. SEEDS: number of runs. FROM: first seed. EVENTS: minimum number of events per run. JOBS: number
-# of processes, by default one per core.
-sim: build
-	node tools/simulation/dist/cluster/main.js --seeds $(or $(SEEDS),100) --from $(or $(FROM),1) $(if $(EVENTS),--events $(EVENTS)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
-
-# Replays the simulated runs that once failed, each with its clients.
-sim-regressions: build
-	node tools/simulation/dist/cluster/main.js --replay tools/simulation/test/regressions $(if $(JOBS),--jobs $(JOBS))
-
-# Injects faults into three real servers for MINUTES, and reports lost, duplicated and reordered records. SEED selects the faults. With
-# ACKS=1, lost records are counted instead of reported as errors. PROFILE: default or fast. FAULTS: names separated by commas. RATE: records
-# per second. The test runs in its own mount namespace if possible, so that it can fill a disk.
-OWN_MOUNTS = $(shell unshare -rm true 2>/dev/null && echo unshare -rm)
-chaos: build
-	$(OWN_MOUNTS) node --import=tsx --conditions=@tidemark/source tools/chaos/main.ts --minutes $(or $(MINUTES),3) --seed $(or $(SEED),1) $(if $(ACKS),--acks $(ACKS)) $(if $(PROFILE),--profile $(PROFILE)) $(if $(RATE),--rate $(RATE)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OWN_MOUNTS),--private-mounts) $(ARGS)
-
-# Checks the HISTORY file of a failed run again.
-chaos-check: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/check-main.ts $(HISTORY) $(if $(ACKS),--acks $(ACKS))
-
-# Measures the time from `kill -9` of a leader to the next acknowledged write, TRIALS times. PROFILE: default or fast. With FREEZE=1,
-# leaders get SIGSTOP instead.
-chaos-failover: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/failover-main.ts --trials $(or $(TRIALS),50) --profile $(or $(PROFILE),default) $(if $(SEED),--seed $(SEED)) $(if $(FREEZE),--freeze) $(ARGS)
-
-# Kills leaders while Kafka clients write and read, KILLS times. CLIENTS: java, franz-go, librdkafka, kafkajs. Needs Java with Maven, Go and
-# Python for these clients.
-chaos-kafka: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/kafka/main.ts --kills $(or $(KILLS),6) $(if $(CLIENTS),--clients $(CLIENTS)) $(ARGS)
-
-# Copies records across three topics in transactions for MINUTES, while brokers, coordinators and workers are killed, frozen and cut off.
-chaos-transactions: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/copy/main.ts --minutes $(or $(MINUTES),5) --seed $(or $(SEED),1) $(ARGS)
-
-# Lets 100 workers process JOBS jobs of a share group, while KILLS of them are killed or frozen.
-chaos-queue: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/queue/main.ts --jobs $(or $(JOBS),10000) --kills $(or $(KILLS),0) $(ARGS)
-
-# Lets JOBS jobs of a share group wait for their next attempt, then kills a leader. Prints memory and failover time.
-chaos-waiting: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/queue/waiting.ts --jobs $(or $(JOBS),10000000)
-
-# Kills brokers while a Kafka Streams application counts words exactly once, KILLS times. Needs Java with Maven.
-chaos-streams: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/kafka/streams-main.ts --kills $(or $(KILLS),6) $(ARGS)
-
-# Runs a healthy cluster under full load for MINUTES. Fails if a leader or the active controller changes. PROFILE: default or fast.
-soak: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/soak-main.ts --minutes $(or $(MINUTES),60) $(if $(PROFILE),--profile $(PROFILE))
-
-# Attacks a real broker, and measures its memory and the latency of a healthy client. SECONDS: duration of each attack. ARGS: attack names.
-hostile: build
-	node --import=tsx --conditions=@tidemark/source tools/chaos/hostile/main.ts $(or $(SECONDS),20) $(ARGS)
-
-# Decodes damaged requests of Kafka clients for MINUTES.
-fuzz: build
-	node --import=tsx --conditions=@tidemark/source packages/kafka/test/fuzz.ts $(or $(MINUTES),1) $(SEED)
-
-# Plants bugs in production code and checks that the simulation finds them.
-mutants: build
+mutants: build ## Plant bugs and check that the simulation finds them
 	node tools/simulation/dist/mutants/main.js $(ARGS)
 
-# Runs the examples in Python, Go and Java. Prints "skipped" for languages that are not installed.
-test-clients: build
-	node --import=tsx --conditions=@tidemark/source test/clients/main.ts
+# `faults` gets its own mount namespace if possible, so that it can fill a disk.
+OWN_MOUNTS = $(if $(filter-out faults,$(NAME)),,$(shell unshare -rm true 2>/dev/null && echo unshare -rm))
+chaos: build ## Inject faults into real servers: MINUTES=3 SEED=1, or NAME=failover
+	$(OWN_MOUNTS) $(TSX) tools/chaos/main.ts $(or $(NAME),faults) $(if $(OWN_MOUNTS),--private-mounts) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
 
-# Sends the same requests to Apache Kafka and Tidemark, and compares the responses. RECORD=1 renews the recording that `make test` replays.
-# Prints "skipped" without Java and Maven.
-test-differential: build
-	node --import=tsx --conditions=@tidemark/source packages/kafka/test/differential/main.ts $(if $(RECORD),--record)
+bench: build ## Compare streams with Kafka and queues with BullMQ, or run one benchmark: NAME=queues
+	node tools/bench/dist/main.js $(or $(NAME),streams) $(ARGS)
+	$(if $(NAME)$(ARGS),,node tools/bench/dist/main.js queues)
 
-# Starts the compose files and tests them with failures. Prints "skipped" without a Docker engine.
-test-compose: build
-	node test/deploy/compose/main.js
+DEMO_failover = examples/demo/demo.js
+DEMO_postgresql = examples/postgresql/demo.js
+demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=postgresql
+	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover or postgresql))
 
-# Tests the dashboard and the alerts with Prometheus and three real servers. Prints "skipped" without Prometheus.
-test-watch: build
-	node test/deploy/monitoring/main.js
-
-# Restarts three servers one after another under load, and reports client errors and pauses. RATE: records per second. ROUNDS: restarts of
-# each node.
-rolling-restart: build
-	node test/deploy/rolling-restart/main.js
-
-# Upgrades a loaded cluster from the commit FROM to this checkout, rolls it back, upgrades it again and raises metadata.version. FROM may
-# also be the path of a built checkout. Default: the first supported version.
-test-upgrade: build
-	node test/upgrade/main.js $(or $(FROM),d11aecd6)
-
-# Writes the npm packages to dist/*.tgz. See docs/internals/releasing.md.
-pack: build
+pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
 	node tools/build/pack.js
 
-# Publishes the packages that are not in the registry yet. ARGS: options of `npm publish`, such as --dry-run.
-publish: pack
+publish: pack ## Publish the packages that are not in the registry yet: ARGS=--dry-run
 	node tools/build/publish.js $(ARGS)
 
-coverage: build
-	$(BIN)/c8 --exclude '**/generated/**' --exclude '**/test/**' --reporter text-summary --reporter html $(BIN)/mocha $(TESTS)
-
-format: node_modules/.package-lock.json
-	$(BIN)/oxfmt .
-
-clean:
+clean: ## Remove build output and node_modules
 	rm -rf packages/*/dist tools/*/dist dist coverage node_modules

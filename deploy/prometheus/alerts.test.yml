@@ -1,4 +1,4 @@
-# Tests for the consumer group alerts. Run `promtool test rules alerts.test.yml` or `make test-watch`.
+# Tests for the consumer group alerts. Run `promtool test rules alerts.test.yml` or `make suite NAME=monitoring`.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:

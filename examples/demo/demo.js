@@ -5,27 +5,19 @@
 // matches, otherwise 1. All temporary data is removed.
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
-import { freePorts } from '@tidemark/cli';
+import { fileURLToPath } from 'node:url';
 import { Admin, Consumer, Producer } from '@tidemark/client';
+import { cliOf, FAST_FAILOVER, LocalCluster } from '@tidemark/launcher';
 import { readInput } from './input.js';
-import { DemoNode } from './server.js';
 
 const TOPIC = 'documentation';
 const PARTITIONS = 3;
 const NODES = 3;
 const IN_SYNC_MS = 30_000;
-/** Detect a dead node sooner than by default (9 s), to keep the demo short. */
-const FAST = [
-  'broker.session.timeout.ms=2000',
-  'broker.heartbeat.interval.ms=300',
-  'controller.quorum.election.timeout.ms=300',
-  'controller.quorum.fetch.timeout.ms=600',
-];
+const START_MS = 60_000;
+const CLI = cliOf(fileURLToPath(new URL('../..', import.meta.url)));
 // Maximum number of unacknowledged records. It keeps the producer busy, but ensures that the kill happens in the middle of the file.
 const AHEAD = 5_000;
 
@@ -43,7 +35,7 @@ const sha256 = (lines) => {
 /**
  * Sends all lines and limits only the number of unacknowledged ones. Halfway through, it kills the leader of partition 0. Returns the
  * receipts by line, and the killed node.
- * @param {readonly DemoNode[]} nodes
+ * @param {readonly import('@tidemark/launcher').LocalNode[]} nodes
  * @param {Admin} admin
  * @param {readonly import('./input.js').InputLine[]} lines
  */
@@ -62,8 +54,8 @@ async function produce(nodes, admin, lines) {
   const kill = async () => {
     const led = await leaders(admin);
     victim = nodes.find(({ id }) => id === led[0]);
-    const pid = victim.child.pid;
-    await victim.end('SIGKILL');
+    const { pid } = victim;
+    await victim.kill();
     killedMs = performance.now();
     const count = led.filter((id) => id === victim.id).length;
     say(
@@ -178,15 +170,16 @@ function compare(input, receipts, partitions) {
   return sound && good;
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'tidemark-demo-'));
-let nodes = [];
+const cluster = await LocalCluster.create({
+  command: [CLI],
+  nodes: NODES,
+  settings: { 'logging.level': 'error', ...FAST_FAILOVER },
+  timeoutMs: START_MS,
+});
+const { nodes } = cluster;
 // Ctrl-C must not leave servers or directories behind.
 for (const signal of ['SIGINT', 'SIGTERM']) {
-  process.once(signal, () => {
-    for (const node of nodes) node.child?.kill('SIGKILL');
-    rmSync(directory, { recursive: true, force: true });
-    process.exit(130);
-  });
+  process.once(signal, () => void cluster.dispose().finally(() => process.exit(130)));
 }
 let admin;
 try {
@@ -194,12 +187,8 @@ try {
   say(
     `input: ${number(input.lines.length)} lines of ${input.name}, ${number(input.bytes)} bytes, SHA-256 ${input.sha256.slice(0, 16)}`,
   );
-  const ports = await freePorts(NODES);
-  const voters = ports.map((port, at) => `${at + 1}@127.0.0.1:${port}`).join(',');
-  const settings = ['cluster.id=demo', `controller.quorum.voters=${voters}`, ...FAST];
-  nodes = ports.map((port, at) => new DemoNode(at + 1, join(directory, `node-${at + 1}`), port, settings));
-  const pids = await Promise.all(nodes.map((node) => node.start()));
-  say(`started a cluster of ${NODES} servers (pids ${pids.join(', ')})`);
+  await Promise.all(nodes.map((node) => node.start()));
+  say(`started a cluster of ${NODES} servers (pids ${nodes.map(({ pid }) => pid).join(', ')})`);
   admin = new Admin({ brokers: nodes.map(({ address }) => address) });
   await admin.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES });
   say(`topic "${TOPIC}": ${PARTITIONS} partitions with ${NODES} replicas, acks=all, file names as keys`);
@@ -217,7 +206,7 @@ try {
     `all ${number(input.lines.length)} lines acknowledged after ${seconds.toFixed(2)} s; ${batchesRetried} batches retried, ${duplicatesAnswered} of them detected as duplicates`,
   );
   const backMs = performance.now();
-  await victim.start();
+  await victim.restart();
   await allInSync(admin);
   say(`node ${victim.id} restarted and was in sync after ${Math.round(performance.now() - backMs)} ms`);
   const readingMs = performance.now();
@@ -225,17 +214,16 @@ try {
   say(`read all records in ${Math.round(performance.now() - readingMs)} ms`);
   const sound = compare(input, receipts, partitions);
   await admin.close();
-  const exits = await Promise.all(nodes.map((node) => node.end('SIGTERM')));
+  const exits = await cluster.stop();
   const clean = exits.every((exit) => exit === 0);
   say(`the servers shut down (exit codes ${exits.join(', ')})`);
   say(sound && clean ? 'PASSED: every line exactly once, in order' : 'FAILED: see above');
   process.exitCode = sound && clean ? 0 : 1;
 } catch (error) {
   say(`FAILED: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
-  for (const node of nodes) if (node.errors !== '') process.stderr.write(node.errors);
+  process.stderr.write(cluster.stderr);
   process.exitCode = 1;
 } finally {
   await admin?.close();
-  await Promise.all(nodes.map((node) => node.end('SIGKILL')));
-  rmSync(directory, { recursive: true, force: true });
+  await cluster.dispose();
 }

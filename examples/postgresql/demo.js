@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// `make demo-postgresql`: a shop stores orders in PostgreSQL and publishes their events in Tidemark. After each step of an order, one of the
+// `make demo NAME=postgresql`: a shop stores orders in PostgreSQL and publishes their events in Tidemark. After each step of an order, one of the
 // three processes is killed with SIGKILL and restarted. At the end, every order must have a row and an event, or neither. The exit code is 0
 // if that is so. All temporary data is removed. Prints `skipped` if PostgreSQL is not installed.
 import { fork } from 'node:child_process';
@@ -11,12 +11,13 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
+import { cliOf, LocalCluster } from '@tidemark/launcher';
 import pg from 'pg';
-import { DemoNode } from '../demo/server.js';
 import { SCHEMA } from './orders.js';
 import { findPostgres, Postgres } from './postgresql.js';
 
 const STEPS = ['event sent', 'event prepared', 'rows inserted', 'database committed', 'event committed'];
+const CLI = cliOf(fileURLToPath(new URL('../..', import.meta.url)));
 const SHOP = fileURLToPath(new URL('shop.js', import.meta.url));
 
 const begunMs = performance.now();
@@ -66,7 +67,14 @@ const directory = mkdtempSync(join(tmpdir(), 'tidemark-pg-'));
 // The user of PostgreSQL must be able to enter it.
 chmodSync(directory, 0o755);
 const postgres = new Postgres(programs, join(directory, 'pg'));
-const tidemark = new DemoNode(1, join(directory, 'tidemark'), 0, ['cluster.id=demo']);
+const cluster = await LocalCluster.create({
+  command: [CLI],
+  nodes: 1,
+  directory,
+  settings: { 'logging.level': 'error' },
+  timeoutMs: 60_000,
+});
+const tidemark = cluster.node(1);
 const shops = new Set();
 
 /** Starts a process of the shop, again if it ends because the others are not ready. */
@@ -82,8 +90,8 @@ async function startShop(id = 'shop-1') {
 const restart = {
   shop: (shop) => shop.end(),
   tidemark: async () => {
-    await tidemark.end();
-    await tidemark.start();
+    await tidemark.kill();
+    await tidemark.restart();
   },
   postgresql: async () => {
     await postgres.end();
@@ -184,7 +192,7 @@ function compare(placed, { orders, events }) {
 
 async function cleanUp() {
   await Promise.all([...shops].map((shop) => shop.end()));
-  await Promise.all([tidemark.end('SIGKILL'), postgres.end('SIGINT')]);
+  await Promise.all([tidemark.kill(), postgres.end('SIGINT')]);
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 }
 
@@ -199,7 +207,7 @@ try {
   process.exitCode = isSound ? 0 : 1;
 } catch (error) {
   say(`FAILED: ${error.stack}`);
-  process.stderr.write(tidemark.errors);
+  process.stderr.write(tidemark.stderr);
   process.exitCode = 1;
 } finally {
   await cleanUp();

@@ -109,10 +109,14 @@ describe('chaos test tools', function () {
 
   /** Runs `make chaos` with these arguments, from the built packages, which load faster. */
   function chaos(...args: readonly string[]): ReturnType<typeof spawn> {
-    return spawn(process.execPath, ['--import=./tools/build/register-typescript.js', MAIN, ...args], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-      env: { ...cleanEnvironment(), TMPDIR: folder },
-    });
+    return spawn(
+      process.execPath,
+      ['--import=./tools/build/register-typescript.js', MAIN, 'faults', ...args],
+      {
+        stdio: ['ignore', 'pipe', 'ignore'],
+        env: { ...cleanEnvironment(), TMPDIR: folder },
+      },
+    );
   }
 
   async function ended(

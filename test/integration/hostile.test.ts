@@ -1,4 +1,4 @@
-// Runs every attack briefly against the same broker. `make hostile` runs them for longer. The limits are generous, because the machine may
+// Runs every attack briefly against the same broker. `make chaos NAME=hostile` runs them for longer. The limits are generous, because the machine may
 // be busy. The broker must stay up and keep serving requests.
 import { expect } from 'chai';
 import { attacks } from '../../tools/chaos/hostile/attacks.ts';

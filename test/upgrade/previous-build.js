@@ -1,20 +1,15 @@
 // Provides a built checkout of the version that the upgrade test starts from.
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { run } from '../deploy/compose/steps.js';
-
-export const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
-
-/** The `tidemark` command of a built checkout. */
-export const commandOf = (checkout) => join(checkout, 'packages/cli/dist/main.js');
+import { cliOf } from '@tidemark/launcher';
+import { REPOSITORY, run } from '../deploy/compose/steps.js';
 
 /**
  * Returns the path of the checkout.
  * @param {string} from  a commit of this repository, which is built in `folder`, or the path of a checkout that is built already
  */
 export async function previousBuild(from, folder, signal) {
-  if (existsSync(commandOf(from))) return resolve(from);
+  if (existsSync(cliOf(from))) return resolve(from);
   const checkout = join(folder, 'previous');
   const archive = `${checkout}.tar`;
   mkdirSync(checkout);

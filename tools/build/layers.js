@@ -203,7 +203,8 @@ export const layers = {
     ],
     libraries: ['@grpc/grpc-js'],
   },
-  bench: { kind: 'dev', imports: ['client', 'cli'], libraries: [] },
+  harness: { kind: 'dev', imports: [], libraries: ['commander'] },
+  bench: { kind: 'dev', imports: ['client', 'cli', 'launcher', 'harness'], libraries: [] },
 };
 
 /** The folder of a package, from the root of the repository. */

@@ -1,4 +1,5 @@
 // Settings for a cluster under test and its clients: the defaults, or the fast profile of docs/operations/failover.md.
+import { option } from '@tidemark/harness';
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -19,6 +20,10 @@ const profiles = {
 } satisfies Readonly<Record<string, { settings: Settings; clientConfig: Settings }>>;
 
 export type ProfileName = keyof typeof profiles;
+
+export const profileOption = option
+  .choice(['default', 'fast'], 'timeouts that detect failures')
+  .default('default');
 
 export interface Profile {
   readonly name: ProfileName;

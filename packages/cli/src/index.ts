@@ -22,7 +22,6 @@ export * from './output/quantity.ts';
 export * from './output/report.ts';
 export * from './output/wrap.ts';
 export * from './output/yaml.ts';
-export { freePorts } from '@tidemark/launcher';
 export type { Host } from './program/command.ts';
 export { makeProgram } from './program/program.ts';
 export { runCommandLine } from './run-command-line.ts';

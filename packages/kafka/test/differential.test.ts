@@ -17,7 +17,7 @@ describe('the recorded responses of Apache Kafka', () => {
   it('cover every API, version and request field', () => {
     expect(
       coverageOf(recorded).gaps,
-      'extend the scenarios, and run `make test-differential RECORD=1`',
+      'extend the scenarios, and run `make suite NAME=differential ARGS=--record`',
     ).to.eql([]);
   });
 
@@ -26,7 +26,7 @@ describe('the recorded responses of Apache Kafka', () => {
     const changed = sequences.find(
       ({ steps }, at) => JSON.stringify(steps) !== JSON.stringify(recorded[at]?.steps),
     );
-    expect(changed?.scenario, 'run `make test-differential RECORD=1`').to.equal(undefined);
+    expect(changed?.scenario, 'run `make suite NAME=differential ARGS=--record`').to.equal(undefined);
     expect(recorded).to.have.length(sequences.length);
   });
 

@@ -4,6 +4,9 @@ import { spawn } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
+import { fileURLToPath } from 'node:url';
+
+export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 
 const begunMs = performance.now();
 const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;

@@ -1,14 +1,12 @@
-// Exports the reusable parts of the benchmarks. Each `main.ts` is a command.
+// Exports the reusable parts of the benchmarks. `main.ts` is the command.
 export * from './cell.ts';
 export * from './client/options.ts';
-export { KAFKA_VERSION, missingKafkaProgram } from './kafka-jars.ts';
+export { KAFKA_VERSION, requireKafka } from './kafka-jars.ts';
 export { spawnKafka } from './kafka-process.ts';
-export * from './process-family.ts';
-export * from './process-usage.ts';
 export * from './report.ts';
 export { median, renderRounds } from './rounds.ts';
 export { plotScript, renderSeries, type Series } from './scaling/figures.ts';
-export { parseStreamOptions } from './streams/options.ts';
+export { resolveStreamOptions, STREAM_OPTIONS } from './streams/options.ts';
 export { streamsPlotScript } from './streams/plot.ts';
 export type { Figures, Results } from './streams/results.ts';
 export { systemPlans } from './streams/systems.ts';

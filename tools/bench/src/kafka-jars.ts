@@ -1,9 +1,9 @@
 // The jars of Apache Kafka, for the benchmarks and the differential test. Maven downloads them once, unless `KAFKA_LIBS` names a folder that
 // has them.
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
+import { requirePrograms } from '@tidemark/harness';
 import { outputOf } from './child.ts';
 
 export const KAFKA_VERSION = '4.3.1';
@@ -25,9 +25,11 @@ export const KAFKA_JVM_OPTIONS: readonly string[] = [
 const isInstalled = (): boolean =>
   ['kafka_2.13', 'kafka-tools'].every((name) => existsSync(join(LIBS, `${name}-${KAFKA_VERSION}.jar`)));
 
-/** The program that is needed to run Kafka and is not installed. */
-export const missingKafkaProgram = (): string | undefined =>
-  (isInstalled() ? ['java'] : ['java', 'mvn']).find((name) => spawnSync(name, ['-version']).status !== 0);
+/** Throws `Skipped` if a program that Kafka needs is not installed. */
+export function requireKafka(): void {
+  requirePrograms('java');
+  if (!isInstalled()) requirePrograms('mvn');
+}
 
 /** Downloads the jars if necessary. Returns the options of `java` for the class path and for logging to stderr. */
 export async function installKafka(): Promise<readonly string[]> {

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '@tidemark/cli';
+import { freePorts } from '@tidemark/launcher';
 import { minInSyncReplicas } from './cell.ts';
 import { installKafka, KAFKA_JVM_OPTIONS, runKafkaTool } from './kafka-jars.ts';
 import { spawnKafka, type KafkaProcess } from './kafka-process.ts';

@@ -1,16 +1,16 @@
 // Measures Tidemark as users run it: `tidemark server` processes with their own directories, on ports chosen by the system, measured with
 // `tidemark bench`.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { freePorts } from '@tidemark/cli';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { cliOf, LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { minInSyncReplicas, type Cell, type ProduceMeasurement, type Throughput } from './cell.ts';
 import { run } from './child.ts';
-import { CLI, ServerProcess, type Addresses } from './server-process.ts';
 import type { MeasuredSystem } from './system.ts';
 
 const IN_SYNC_MS = 120_000;
-const CLIENT = 'CLIENT://127.0.0.1:0';
+const CLI = cliOf(fileURLToPath(new URL('../../..', import.meta.url)));
+/** The servers share the session and the environment of this process, like the systems that they are compared with. */
+const PROCESS_OPTIONS = { isDetached: false, environment: process.env, timeoutMs: 30_000 };
 
 interface BenchOutput {
   readonly recordsPerSecond: number;
@@ -18,32 +18,15 @@ interface BenchOutput {
   readonly latency?: { readonly p50Ms: number; readonly p99Ms: number; readonly p999Ms: number };
 }
 
-async function serversIn(
-  cli: string,
-  clients: string,
-  directory: string,
-  brokers: number,
-  more: readonly string[],
-  node: string | undefined,
-): Promise<readonly ServerProcess[]> {
-  const ports = await freePorts(brokers);
-  const voters = ports.map((port, at) => `${at + 1}@127.0.0.1:${port}`).join(',');
-  return ports.map(
-    (port, at) =>
-      new ServerProcess(
-        cli,
-        [
-          'cluster.id=bench',
-          `node.id=${at + 1}`,
-          `controller.quorum.voters=${voters}`,
-          `listeners=${clients},PEER://127.0.0.1:${port}`,
-          `log.dirs=${join(directory, String(at + 1))}`,
-          'logging.level=warn',
-          ...more,
-        ],
-        node,
-      ),
-  );
+/** One broker of this build without a PEER listener. Its client port changes at each start. */
+export function startSingleBroker(settings: ServerSettings = {}): Promise<LocalCluster> {
+  return LocalCluster.start({
+    ...PROCESS_OPTIONS,
+    command: [CLI],
+    nodes: 1,
+    listeners: [],
+    settings: { listeners: 'CLIENT://127.0.0.1:0', 'logging.level': 'warn', ...settings },
+  });
 }
 
 export interface TidemarkSystem extends MeasuredSystem {
@@ -66,25 +49,20 @@ export interface TidemarkOptions {
 }
 
 export async function startTidemark(options: TidemarkOptions): Promise<TidemarkSystem> {
-  const { brokers, maxSeconds, kafkaListener = false, before, settings = [] } = options;
-  const command = before === undefined ? CLI : join(before, 'packages/cli/dist/main.js');
-  const directory = await mkdtemp(join(tmpdir(), 'tidemark-bench-'));
-  // Earlier builds may not have a Kafka listener.
-  const clients = kafkaListener ? `${CLIENT},KAFKA://127.0.0.1:0` : CLIENT;
-  const servers = await serversIn(command, clients, directory, brokers, settings, options.node);
-  const stop = async (): Promise<void> => {
-    await Promise.all(servers.map((server) => server.stop()));
-    await rm(directory, { recursive: true, force: true, maxRetries: 3 });
-  };
-  let addresses: readonly Addresses[];
-  try {
-    addresses = await Promise.all(servers.map((server) => server.addresses));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  const bootstrap = addresses.map((of) => of.CLIENT).join(',');
-  const kafkaServers = kafkaListener ? addresses.map(({ KAFKA }) => KAFKA).join(',') : undefined;
+  const { brokers, maxSeconds, kafkaListener = false, before, node, settings = [] } = options;
+  const command = before === undefined ? CLI : cliOf(before);
+  const cluster = await LocalCluster.start({
+    ...PROCESS_OPTIONS,
+    command: [command],
+    // The servers have another working directory.
+    execPath: node?.includes('/') === true ? resolve(node) : node,
+    nodes: Array.from({ length: brokers }, (_, at) => ({ id: at + 1, ports: { CLIENT: 0, KAFKA: 0 } })),
+    // Earlier builds may not have a Kafka listener.
+    listeners: kafkaListener ? ['CLIENT', 'KAFKA', 'PEER'] : ['CLIENT', 'PEER'],
+    settings: { 'logging.level': 'warn', ...Object.fromEntries(settings.map(parseSetting)) },
+  });
+  const bootstrap = cluster.addresses().join(',');
+  const kafkaServers = kafkaListener ? cluster.addresses('KAFKA').join(',') : undefined;
   const cli = async (...args: readonly string[]): Promise<string> => {
     const result = await run(process.execPath, [command, ...args, '--brokers', bootstrap], {
       maxMs: maxSeconds * 1_000,
@@ -118,7 +96,7 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     name: before === undefined ? 'tidemark' : 'before',
     servers: bootstrap,
     kafkaServers,
-    pids: servers.map(({ pid }) => pid),
+    pids: cluster.nodes.map(({ pid }) => pid),
     createTopic: async (topic, cell) => {
       const shape = ['-p', String(cell.partitions), '-r', String(cell.replicas)];
       const configs = [`flush.policy=${cell.flush}`, `min.insync.replicas=${minInSyncReplicas(cell)}`];
@@ -140,6 +118,14 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     deleteTopic: async (topic) => {
       await cli('topic', 'delete', topic, '-y');
     },
-    stop,
+    stop: async () => {
+      await cluster.stop();
+      await cluster.dispose();
+    },
   };
+}
+
+function parseSetting(text: string): readonly [name: string, value: string] {
+  const [name = '', ...value] = text.split('=');
+  return [name, value.join('=')];
 }

@@ -1,37 +1,37 @@
 // Options and reports of the benchmarks of the client and of transactions.
 import { expect } from 'chai';
 import {
-  cells,
+  CLIENT_OPTIONS,
+  matrixOf,
   parseLoad,
-  parseOptions,
-  processUsage,
   renderReport,
   renderRounds,
   renderTransactions,
   type CellResult,
 } from '@tidemark/bench';
+import { parseOptions, processUsage } from '@tidemark/harness';
+
+const cells = (args: readonly string[]) => matrixOf(parseOptions(CLIENT_OPTIONS, args));
 
 describe('benchmark comparison', () => {
   const speed = { recordsPerSecond: 2_000, megabytesPerSecond: 0.2 };
 
   it('has a cell per combination, with the same amount of data', () => {
-    const options = parseOptions(['--megabytes', '10'])!;
-    const matrix = cells(options);
+    const matrix = cells(['--megabytes', '10']);
     expect(matrix).to.have.length(16);
     expect(new Set(matrix.map((cell) => JSON.stringify(cell)))).to.have.length(16);
     expect(matrix.find(({ sizeBytes }) => sizeBytes === 100)!.records).to.equal(100_000);
     expect(matrix.find(({ sizeBytes }) => sizeBytes === 1_024)!.records).to.equal(9_766);
-    const cluster = cells(parseOptions(['--brokers', '3', '--rates', '2000', '--sizes', '100'])!);
+    const cluster = cells(['--brokers', '3', '--rates', '2000', '--sizes', '100']);
     expect(cluster.every(({ replicas }) => replicas === 3)).to.equal(true);
     expect(cluster.filter(({ rate }) => rate === 2_000)).to.have.length(cluster.length / 2);
     expect(cluster.find(({ rate }) => rate === 2_000)!.records).to.equal(30_000);
   });
 
   it('rejects invalid options', () => {
-    expect(() => parseOptions(['--sizes', 'big'])).to.throw('"big" is not a positive number');
-    expect(() => parseOptions(['--acks', '2'])).to.throw('not one of 1, all');
-    expect(() => parseOptions(['--replicas', '3'])).to.throw('only 1 brokers');
-    expect(parseOptions(['--help'])).to.equal(undefined);
+    expect(() => cells(['--sizes', 'big'])).to.throw('"big" is not a positive integer');
+    expect(() => cells(['--acks', '2'])).to.throw('not one of 1, all');
+    expect(() => cells(['--replicas', '3'])).to.throw('only 1 brokers');
   });
 
   it('measures CPU time and memory of a process', function () {
@@ -42,7 +42,7 @@ describe('benchmark comparison', () => {
   });
 
   it('shows the median and the range of several rounds', () => {
-    const [cell] = cells(parseOptions(['--sizes', '100', '--rates', '2000'])!).slice(1);
+    const [cell] = cells(['--sizes', '100', '--rates', '2000']).slice(1);
     const results = [5, 1, 2, undefined].map((p50Ms): CellResult => ({
       system: 'tidemark',
       cell: cell!,

@@ -3,12 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'chai';
 import {
-  familyOf,
-  familyUsage,
-  parseStreamOptions,
-  processUsage,
   renderStreams,
-  signalOwn,
+  resolveStreamOptions,
+  STREAM_OPTIONS,
   streamsPlotScript,
   systemPlans,
   takeTurn,
@@ -16,6 +13,10 @@ import {
   type LoadTarget,
   type Results,
 } from '@tidemark/bench';
+import { familyOf, familyUsage, parseOptions, processUsage, signalOwn } from '@tidemark/harness';
+
+const parseStreamOptions = (args: readonly string[]) =>
+  resolveStreamOptions(parseOptions(STREAM_OPTIONS, args));
 
 const figuresOf = (recordsPerSecond: number, mebibytes = 100): Figures => ({
   recordsPerSecond,
@@ -27,7 +28,7 @@ const figuresOf = (recordsPerSecond: number, mebibytes = 100): Figures => ({
 describe('options of the stream benchmark', () => {
   it('add a system with its own name for each Node binary and checkout', () => {
     const plans = systemPlans(
-      parseStreamOptions(['--node', process.execPath, '--before', 'earlier', '--no-kafka'])!,
+      parseStreamOptions(['--node', process.execPath, '--before', 'earlier', '--no-kafka']),
     );
     const node = `Node ${process.versions.node}`;
     expect(plans.map(({ name }) => name)).to.deep.equal([
@@ -38,17 +39,13 @@ describe('options of the stream benchmark', () => {
   });
 
   it('compare brokers per host with one replica and without Kafka', () => {
-    const options = parseStreamOptions(['--host-brokers', '1,2'])!;
+    const options = parseStreamOptions(['--host-brokers', '1,2']);
     expect(options).to.deep.include({ brokers: 1, replicas: 1, loads: ['services'] });
     expect(systemPlans(options).map(({ brokersPerHost }) => brokersPerHost)).to.deep.equal([1, 2]);
   });
 
   it('run replay directly after bulk, and reject it without bulk', () => {
-    expect(parseStreamOptions(['--loads', 'replay,lz4,bulk'])!.loads).to.deep.equal([
-      'bulk',
-      'replay',
-      'lz4',
-    ]);
+    expect(parseStreamOptions(['--loads', 'replay,lz4,bulk']).loads).to.deep.equal(['bulk', 'replay', 'lz4']);
     expect(() => parseStreamOptions(['--loads', 'replay'])).to.throw('replay needs bulk');
   });
 });

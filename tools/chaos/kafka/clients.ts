@@ -4,6 +4,7 @@ import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { requirePrograms } from '@tidemark/harness';
 
 const run = promisify(execFile);
 const source = (file: string): string => fileURLToPath(new URL(`clients/${file}`, import.meta.url));
@@ -28,6 +29,7 @@ export const clients: Readonly<Record<string, Install>> = {
   kafkajs: () => Promise.resolve([process.execPath, '--import=tsx', source('client.ts')]),
 
   async librdkafka(folder) {
+    requirePrograms('python3');
     await run('python3', ['-m', 'venv', folder]);
     await run(join(folder, 'bin/pip'), ['install', '-q', 'confluent-kafka==2.16.2']);
     return [join(folder, 'bin/python'), source('client.py')];
@@ -36,6 +38,7 @@ export const clients: Readonly<Record<string, Install>> = {
   java: (folder) => installJava(folder, 'kafka-clients', 'Client.java'),
 
   async 'franz-go'(folder) {
+    requirePrograms('go');
     await copyFile(source('client.go'), join(folder, 'main.go'));
     const go = (...args: string[]) => run('go', args, { cwd: folder });
     await go('mod', 'init', 'client').catch(() => undefined);
@@ -49,6 +52,7 @@ export const clients: Readonly<Record<string, Install>> = {
 export const wordCount: Install = (folder) => installJava(folder, 'kafka-streams', 'WordCount.java');
 
 async function installJava(folder: string, artifact: string, program: string): Promise<readonly string[]> {
+  requirePrograms('java', 'mvn');
   const pom = join(folder, 'pom.xml');
   await writeFile(pom, pomWith(artifact));
   await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', '-DoutputDirectory=libs']);

@@ -1,4 +1,4 @@
-<!-- The jars that `make bench-schedules` needs to run RocketMQ. -->
+<!-- The jars that `make bench NAME=schedules` needs to run RocketMQ. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>tidemark.bench</groupId>

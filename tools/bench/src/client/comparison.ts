@@ -1,7 +1,6 @@
 // Runs the matrix on one system after another, never on two at once, because they share the machine.
+import { messageOf, processUsage, progress } from '@tidemark/harness';
 import type { Cell, CellResult, ProduceMeasurement, Throughput } from '../cell.ts';
-import { messageOf } from '../command.ts';
-import { processUsage } from '../process-usage.ts';
 import type { TidemarkSystem } from '../tidemark-system.ts';
 
 const GIGA = 1e9;
@@ -87,7 +86,6 @@ export async function measure(
   start: () => Promise<TidemarkSystem>,
   cells: readonly Cell[],
   idleSeconds: number,
-  progress: (text: string) => void,
 ): Promise<readonly CellResult[]> {
   const system = await start();
   const results: CellResult[] = [];

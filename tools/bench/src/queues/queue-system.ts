@@ -3,10 +3,10 @@ import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '@tidemark/cli';
+import { processUsage } from '@tidemark/harness';
+import { freePorts } from '@tidemark/launcher';
 import { run } from '../child.ts';
-import { processUsage } from '../process-usage.ts';
-import { CLI, ServerProcess } from '../server-process.ts';
+import { startSingleBroker } from '../tidemark-system.ts';
 import type { LoadRequest } from './client-process.ts';
 import type { Load, LoadResult } from './loads.ts';
 
@@ -34,12 +34,10 @@ export class QueueSystem {
     this.#bullMqFolder = bullMqFolder;
   }
 
-  static async tidemark(directory: string, flush: FlushPolicy): Promise<QueueSystem> {
-    const settings = ['listeners=CLIENT://127.0.0.1:0', 'logging.level=warn'];
-    const server = new ServerProcess(CLI, [...settings, `log.dirs=${directory}`, `flush.policy=${flush}`]);
-    const { CLIENT: address } = await server.addresses;
-    const clean = (): Promise<void> => Promise.resolve();
-    return new QueueSystem({ pid: server.pid, address, clean, stop: () => server.stop('SIGKILL') });
+  static async tidemark(flush: FlushPolicy): Promise<QueueSystem> {
+    const cluster = await startSingleBroker({ 'flush.policy': flush });
+    const { pid, address } = cluster.node(1);
+    return new QueueSystem({ pid, address, clean: () => Promise.resolve(), stop: () => cluster.dispose() });
   }
 
   static async bullMq(directory: string, flush: FlushPolicy, folder: string): Promise<QueueSystem> {
@@ -74,12 +72,6 @@ export class QueueSystem {
     await Promise.all([kill(this.#client), this.#server.stop()]);
   }
 }
-
-export const hasRedis = (): Promise<boolean> =>
-  run('redis-server', ['--version'], { maxMs: 10_000 }).then(
-    () => true,
-    () => false,
-  );
 
 async function startRedis(directory: string, flush: FlushPolicy): Promise<Server> {
   const port = `${(await freePorts(1))[0]}`;

@@ -1,9 +1,7 @@
 // One broker whose data survives restarts, so that the time of a start can be measured.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { processUsage } from '../process-usage.ts';
-import { CLI, ServerProcess } from '../server-process.ts';
+import { processUsage } from '@tidemark/harness';
+import type { LocalCluster, LocalNode } from '@tidemark/launcher';
+import { startSingleBroker } from '../tidemark-system.ts';
 
 export interface Usage {
   /** Processor time since the last call, in seconds. */
@@ -14,30 +12,22 @@ export interface Usage {
 }
 
 export class ScalingBroker {
-  readonly #directory: string;
-  #server: ServerProcess;
-  #address = '';
+  readonly #cluster: LocalCluster;
+  readonly #server: LocalNode;
   #usedSeconds = 0;
-  #usedAtMs = 0;
+  #usedAtMs = performance.now();
 
-  private constructor(directory: string) {
-    this.#directory = directory;
-    this.#server = this.#spawn();
+  private constructor(cluster: LocalCluster) {
+    this.#cluster = cluster;
+    this.#server = cluster.node(1);
   }
 
   static async start(): Promise<ScalingBroker> {
-    const broker = new ScalingBroker(await mkdtemp(join(tmpdir(), 'tidemark-scaling-')));
-    try {
-      await broker.#ready();
-    } catch (error) {
-      await broker.remove();
-      throw error;
-    }
-    return broker;
+    return new ScalingBroker(await startSingleBroker());
   }
 
   get address(): string {
-    return this.#address;
+    return this.#server.address;
   }
 
   get pid(): number {
@@ -46,11 +36,12 @@ export class ScalingBroker {
 
   /** Ends the broker with the signal and starts it again. Returns the time until it was ready, in ms. */
   async restart(signal: 'SIGTERM' | 'SIGKILL'): Promise<number> {
-    await this.#server.stop(signal);
+    await (signal === 'SIGKILL' ? this.#server.kill() : this.#server.stop());
     const startMs = performance.now();
-    this.#server = this.#spawn();
-    await this.#ready();
-    return performance.now() - startMs;
+    await this.#server.start();
+    this.#usedSeconds = 0;
+    this.#usedAtMs = performance.now();
+    return this.#usedAtMs - startMs;
   }
 
   usage(): Usage {
@@ -65,20 +56,6 @@ export class ScalingBroker {
 
   async remove(): Promise<void> {
     await this.#server.stop();
-    await rm(this.#directory, { recursive: true, force: true });
-  }
-
-  #spawn(): ServerProcess {
-    return new ServerProcess(CLI, [
-      'listeners=CLIENT://127.0.0.1:0',
-      `log.dirs=${this.#directory}`,
-      'logging.level=warn',
-    ]);
-  }
-
-  async #ready(): Promise<void> {
-    this.#address = (await this.#server.addresses).CLIENT;
-    this.#usedSeconds = 0;
-    this.#usedAtMs = performance.now();
+    await this.#cluster.dispose();
   }
 }

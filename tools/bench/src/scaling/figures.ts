@@ -1,4 +1,4 @@
-// The results of `make bench-scaling`: one series per dimension, with one line per size.
+// The results of `make bench NAME=scaling`: one series per dimension, with one line per size.
 import { alignedTable } from '../report.ts';
 
 export interface Line {

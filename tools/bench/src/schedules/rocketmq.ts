@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@tidemark/cli';
+import { freePorts } from '@tidemark/launcher';
 import { run } from '../child.ts';
 import { leadMs, MAX_LATE_MS, VALUE_BYTES, type ScheduleFigures, type ScheduleLoad } from './load.ts';
 

@@ -1,7 +1,6 @@
 // Starts all systems, warms them up and lets them take turns. The systems that wait are frozen, because idle brokers use CPU time too.
 import { availableParallelism } from 'node:os';
-import { messageOf } from '../command.ts';
-import { descendantsOf, familyOf, signalOwn } from '../process-family.ts';
+import { descendantsOf, familyOf, messageOf, signalOwn } from '@tidemark/harness';
 import { count, significant } from '../report.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { loadTarget } from './load-program.ts';
@@ -48,8 +47,6 @@ export async function* compare(options: StreamOptions, signal: AbortSignal): Asy
   };
   const running: Running[] = [];
   const measurements: Measurement[] = [];
-  signal.addEventListener('abort', killAll);
-  process.once('exit', killAll);
   try {
     for (const plan of systemPlans(options)) {
       if (signal.aborted) return;

@@ -1,8 +1,7 @@
 // Builds the Go program in `load/streams`, runs it against a system, and measures the brokers meanwhile.
-import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { familyUsage, requirePrograms } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
-import { familyUsage } from '../process-family.ts';
 import type { MeasuredSystem } from '../system.ts';
 import type { LoadTarget } from './turn.ts';
 
@@ -24,7 +23,7 @@ interface LoadOutput {
 
 /** Throws with the reason if the program cannot be built. */
 export async function buildLoadProgram(): Promise<void> {
-  if (spawnSync('go', ['version']).status !== 0) throw new Error('go is not installed');
+  requirePrograms('go');
   await outputOf('go', ['build', '-C', SOURCE, '-buildvcs=false', '-o', PROGRAM, '.'], BUILD_MS);
 }
 

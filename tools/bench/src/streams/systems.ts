@@ -1,6 +1,6 @@
 // The systems that the options select, with their names and settings.
 import { execFileSync } from 'node:child_process';
-import { KAFKA_VERSION, missingKafkaProgram } from '../kafka-jars.ts';
+import { KAFKA_VERSION, requireKafka } from '../kafka-jars.ts';
 import { startKafka } from '../kafka-system.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
@@ -54,8 +54,7 @@ const kafkaPlan = (options: StreamOptions): SystemPlan => ({
   name: `Kafka ${KAFKA_VERSION}`,
   brokersPerHost: 1,
   start: async () => {
-    const missing = missingKafkaProgram();
-    if (missing !== undefined) throw new Error(`${missing} is not installed`);
+    requireKafka();
     const flush = options.fsync ? ['log.flush.interval.messages=1'] : [];
     return startKafka(options.brokers, MAX_SECONDS, [...commonSettings(options), ...flush]);
   },

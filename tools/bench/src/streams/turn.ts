@@ -1,6 +1,6 @@
 // One turn of a system: runs each load on a new, healthy topic. A failure becomes the outcome of its load, and the turn continues.
 import { randomUUID } from 'node:crypto';
-import { messageOf } from '../command.ts';
+import { messageOf } from '@tidemark/harness';
 import type { Load, Outcome } from './results.ts';
 
 /** A thawed cluster looks healthy until it notices its expired timers. This exceeds the heartbeat interval and Kafka's quorum timeout of 2 s. */

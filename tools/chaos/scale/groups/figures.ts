@@ -1,18 +1,14 @@
 // Measures consumer groups in a cluster of three: the pause of each partition when a member joins (eager and cooperative), a rebalance with
-// many members, commits per second, and how long offsets are unavailable after their coordinator was killed. Run it manually on an idle
-// machine:
-//
-//   node --import tsx --conditions=@tidemark/source tools/chaos/scale/groups/figures.ts [pause] [rebalance] [commits] [failover]
+// many members, commits per second, and how long offsets are unavailable after their coordinator was killed. Run it on an idle machine.
 //
 // The results depend on the machine, so there is no pass or fail. All members run in this process.
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Consumer, Producer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
+import { defineScenario, option, type OptionValues } from '@tidemark/harness';
 import { Cluster, eventually, figures, type ClusterNode } from '../../../../test/integration/cluster.ts';
 
-const wanted = process.argv.slice(2);
-const wants = (what: string): boolean => wanted.length === 0 || wanted.includes(what);
 const say = (text: string): void =>
   void process.stdout.write(`${text}  (load ${loadavg()[0]!.toFixed(1)})\n`);
 const spread = (values: readonly number[]): string =>
@@ -250,22 +246,35 @@ async function failover(cluster: Cluster): Promise<void> {
   );
 }
 
-async function on(
-  name: string,
-  settings: Readonly<Record<string, string>>,
-  run: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
-  if (!wants(name)) return;
-  const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
-  try {
-    await run(cluster);
-  } finally {
-    await cluster.dispose();
-  }
-}
+const OPTIONS = {
+  only: option.choice(['pause', 'rebalance', 'commits', 'failover'], 'only these measurements').list(),
+};
+type Options = OptionValues<typeof OPTIONS>;
 
-await on('pause', {}, pauses);
-await on('rebalance', {}, rebalances);
-await on('commits', {}, commits);
-await on('failover', {}, failover);
-await on('failover', { 'offsets.topic.num.partitions': '1' }, failover);
+export const scenario = defineScenario({
+  summary: 'Pauses, rebalances, commits and coordinator failover of large consumer groups',
+  options: OPTIONS,
+  run,
+});
+
+async function run(values: Options): Promise<void> {
+  async function on(
+    name: string,
+    settings: Readonly<Record<string, string>>,
+    measure: (cluster: Cluster) => Promise<void>,
+  ): Promise<void> {
+    if (values.only?.some((wanted) => wanted === name) === false) return;
+    const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
+    try {
+      await measure(cluster);
+    } finally {
+      await cluster.dispose();
+    }
+  }
+
+  await on('pause', {}, pauses);
+  await on('rebalance', {}, rebalances);
+  await on('commits', {}, commits);
+  await on('failover', {}, failover);
+  await on('failover', { 'offsets.topic.num.partitions': '1' }, failover);
+}

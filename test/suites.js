@@ -1,0 +1,16 @@
+// `make suite NAME=name`: the tests that `make test` leaves out, because they need other programs or take minutes.
+import { runProgram } from '@tidemark/harness';
+
+await runProgram({
+  target: 'suite',
+  kind: 'tests',
+  scenarios: {
+    clients: () => import('./clients/scenario.ts'),
+    compose: () => import('./deploy/compose/scenario.js'),
+    differential: () => import('../packages/kafka/test/differential/suite.ts'),
+    fuzz: () => import('../packages/kafka/test/fuzz.ts'),
+    monitoring: () => import('./deploy/monitoring/scenario.js'),
+    'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),
+    upgrade: () => import('./upgrade/scenario.js'),
+  },
+});

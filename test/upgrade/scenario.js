@@ -1,0 +1,150 @@
+// `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier commit to this checkout, rolls it back, upgrades it
+// again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
+import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { pathToFileURL } from 'node:url';
+import { Admin } from '@tidemark/client';
+import { METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { defineScenario, option } from '@tidemark/harness';
+import { cliOf, LocalCluster } from '@tidemark/launcher';
+import { Load, readAll, requireKept } from '../deploy/compose/load.js';
+import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
+import { FeatureLoad } from './feature-load.js';
+import { previousBuild } from './previous-build.js';
+
+const FIRST_SUPPORTED_COMMIT = 'd11aecd6';
+const TOPIC = 'orders';
+const PARTITIONS = 6;
+const RATE = 200;
+/** Time in each combination of versions. Long enough for checkpoints, compaction and scheduled records. */
+const STAY_MS = 4_000;
+const STEP_MS = 120_000;
+
+export const scenario = defineScenario({
+  summary: 'Upgrade a cluster under load, roll it back and upgrade it again',
+  options: {
+    from: option
+      .text('commit', 'the previous version, or the path of a built checkout')
+      .default(FIRST_SUPPORTED_COMMIT),
+  },
+  run: testUpgrade,
+});
+
+async function testUpgrade({ from }, context) {
+  const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, context.signal, body);
+
+  const settings = {
+    'log.cleaner.backoff.ms': '500',
+    'offsets.topic.num.partitions': '3',
+    'transaction.state.log.num.partitions': '3',
+    'share.coordinator.state.topic.num.partitions': '3',
+    'schedules.topic.num.partitions': '3',
+    'logging.level': 'info',
+  };
+  const current = { name: 'this version', checkout: REPOSITORY };
+  const previous = { name: 'the previous version', checkout: '' };
+  let admin;
+
+  async function level() {
+    const { features } = await admin.describeCluster();
+    return features.find(({ name }) => name === 'metadata.version').level;
+  }
+
+  async function restart(node, version, stopSignal = 'SIGTERM') {
+    await check(`${stopSignal} to node ${node.id}, then start ${version.name}`, async (signal) => {
+      const begunMs = performance.now();
+      const code = await (stopSignal === 'SIGTERM' ? node.stop() : node.kill());
+      const stoppedMs = performance.now();
+      if (stopSignal === 'SIGTERM' && code !== 0) throw new Error(`it exited with ${code}:\n${node.stderr}`);
+      await node.start([cliOf(version.checkout)]);
+      const startedMs = performance.now();
+      await until('all replicas are in sync', signal, async () => {
+        const cluster = await admin.describeCluster();
+        return cluster.underReplicatedPartitionCount === 0 && cluster.nodes.every(({ fenced }) => !fenced);
+      });
+      await pause(STAY_MS, signal);
+      const ended = nodes.find(({ isRunning }) => !isRunning);
+      if (ended !== undefined) throw new Error(`node ${ended.id} has exited:\n${ended.stderr}`);
+      return `stopped in ${Math.round(stoppedMs - begunMs)} ms, started in ${Math.round(startedMs - stoppedMs)} ms`;
+    });
+  }
+
+  const raise = (signal) =>
+    run([process.execPath, cliOf(REPOSITORY), 'cluster', 'upgrade', '-y', '--brokers', nodes[0].address], {
+      signal,
+    });
+
+  async function upgradeAndRollBack() {
+    const initialLevel = await level();
+    const isRaised = initialLevel < METADATA_VERSION_LEVEL;
+    const [first, second, third] = nodes;
+    for (const node of nodes) await restart(node, current);
+    // After a crash, the previous version has to recover the files of this one.
+    await restart(third, previous, 'SIGKILL');
+    if (isRaised) {
+      await check('the level cannot be raised while a node runs the previous version', async (signal) => {
+        requireMatch(await failureOf(raise(signal)), new RegExp(`node 3 supports up to ${initialLevel}`));
+      });
+    }
+    for (const node of [second, first]) await restart(node, previous);
+    await restart(second, current, 'SIGKILL');
+    for (const node of [third, first]) await restart(node, current);
+    if (!isRaised) return;
+    await check(
+      `raise metadata.version from ${initialLevel} to ${METADATA_VERSION_LEVEL}`,
+      async (signal) => {
+        if ((await level()) !== initialLevel) throw new Error('the level has changed by itself');
+        await raise(signal);
+        if ((await level()) !== METADATA_VERSION_LEVEL) throw new Error('the level has not changed');
+        await pause(STAY_MS, signal);
+      },
+    );
+    await check('the previous version refuses the data and gives the reason', async () => {
+      await second.stop();
+      requireMatch(await failureOf(second.start([cliOf(previous.checkout)])), /newer version/);
+    });
+    await restart(second, current, 'SIGKILL');
+    await restart(first, current, 'SIGKILL');
+  }
+
+  await check(
+    `build ${from}`,
+    async (signal) => void (previous.checkout = await previousBuild(from, context.folder, signal)),
+    900_000,
+  );
+  const { nodes } = await LocalCluster.create({ command: [cliOf(previous.checkout)], nodes: 3, settings });
+  await check(`start three nodes of ${previous.name}`, async () => {
+    await Promise.all(nodes.map((node) => node.start()));
+  });
+  const brokers = nodes.map(({ address }) => address);
+  admin = new Admin({ brokers });
+  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS }]);
+  const load = new Load(brokers, TOPIC, RATE);
+  const library = await import(pathToFileURL(join(previous.checkout, 'packages/client/dist/index.js')).href);
+  const features = new FeatureLoad(library, brokers);
+  await check('start the load', async (signal) => {
+    await features.start(admin);
+    await pause(STAY_MS, signal);
+  });
+  await upgradeAndRollBack();
+  await check('check the records', async (signal) => {
+    await load.stop();
+    const errors = [...load.errors, ...features.errors];
+    if (errors.length > 0) throw new Error(`the clients got ${errors.length} errors, first: ${errors[0]}`);
+    requireKept(load.acknowledged, await readAll(brokers, TOPIC, PARTITIONS));
+    const others = await features.finish(signal);
+    return `${load.acknowledged.size} plain records, ${others}; slowest acknowledgement ${Math.round(load.slowestMs)} ms`;
+  });
+  return { passed: true };
+}
+
+function requireMatch(text, pattern) {
+  if (!pattern.test(text)) throw new Error(`expected ${pattern} in: ${text}`);
+}
+
+/** Returns the message of the error with which `work` must fail. */
+const failureOf = (work) =>
+  work.then(
+    () => Promise.reject(new Error('it succeeded')),
+    (error) => error.message,
+  );

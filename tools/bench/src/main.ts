@@ -1,0 +1,19 @@
+// `make bench NAME=name`: all benchmarks.
+import { runProgram } from '@tidemark/harness';
+
+await runProgram({
+  target: 'bench',
+  kind: 'benchmarks',
+  scenarios: {
+    streams: () => import('./streams/scenario.ts'),
+    queues: () => import('./queues/scenario.ts'),
+    client: () => import('./client/scenario.ts'),
+    single: () => import('./single/scenario.ts'),
+    requests: () => import('./requests/scenario.ts'),
+    priorities: () => import('./priorities/scenario.ts'),
+    schedules: () => import('./schedules/scenario.ts'),
+    scaling: () => import('./scaling/scenario.ts'),
+    transactions: () => import('./transactions/scenario.ts'),
+    groups: () => import('./groups/scenario.ts'),
+  },
+});

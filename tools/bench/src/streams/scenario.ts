@@ -1,0 +1,34 @@
+// Compares Tidemark with a warmed-up Kafka, with the same client and loads. Failed loads are reported, and do not change the exit code.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { defineScenario, messageOf, Skipped, type RunContext } from '@tidemark/harness';
+import { drawPlot } from '../gnuplot.ts';
+import { compare } from './comparison.ts';
+import { buildLoadProgram } from './load-program.ts';
+import { resolveStreamOptions, STREAM_OPTIONS, type StreamOptions } from './options.ts';
+import { streamsPlotScript } from './plot.ts';
+import type { Results } from './results.ts';
+import { renderStreams } from './table.ts';
+
+export const scenario = defineScenario({
+  summary: 'Streams, next to a warmed-up Kafka (needs Linux and Go; Java and Maven for Kafka)',
+  options: STREAM_OPTIONS,
+  run: (values, context) => run(resolveStreamOptions(values), context),
+});
+
+async function run(options: StreamOptions, { signal, defer }: RunContext): Promise<void> {
+  const { from, json, plot } = options;
+  let results = from === undefined ? undefined : (JSON.parse(readFileSync(from, 'utf8')) as Results);
+  // An interrupted run shows the results so far.
+  defer(() => {
+    if (results === undefined) return;
+    process.stdout.write(renderStreams(results));
+    if (plot !== undefined) drawPlot(streamsPlotScript(results, plot));
+  });
+  if (from !== undefined) return;
+  const obstacle =
+    process.platform === 'linux' ? await buildLoadProgram().catch(messageOf) : 'it needs Linux';
+  if (obstacle !== undefined) throw new Skipped(obstacle);
+  for await (results of compare(options, signal)) {
+    if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
+  }
+}

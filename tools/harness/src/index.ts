@@ -1,0 +1,16 @@
+export { option, parseOptions, type OptionSpec, type OptionValues, type ValueOption } from './options.ts';
+export { descendantsOf, familyOf, familyUsage, signalOwn } from './process-family.ts';
+export { processUsage } from './process-usage.ts';
+export { runProgram } from './program.ts';
+export {
+  defineScenario,
+  messageOf,
+  print,
+  progress,
+  requirePrograms,
+  Skipped,
+  UsageError,
+  type RunContext,
+  type Scenario,
+  type Verdict,
+} from './scenario.ts';
