@@ -1,0 +1,154 @@
+// Controllers that lose their disk, or return after the log entries that they need were deleted.
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { adminService } from '@tidemark/grpc';
+import type { DescribeQuorumResponseOutput } from '@tidemark/messages';
+import { Cluster, eventually, HASTY } from '../cluster.ts';
+
+const MIB = 1024 * 1024;
+
+async function sizeOf(folder: string): Promise<number> {
+  const names = await readdir(folder);
+  const sizes = await Promise.all(names.map(async (name) => (await stat(join(folder, name))).size));
+  return sizes.reduce((sum, size) => sum + size, 0);
+}
+
+const member = (
+  members: DescribeQuorumResponseOutput['voters'],
+  nodeId: number,
+): DescribeQuorumResponseOutput['voters'][number] | undefined =>
+  members.find((each) => each.nodeId === nodeId);
+
+describe('a controller that lost its disk', function () {
+  this.timeout(180_000);
+
+  let cluster: Cluster;
+
+  before(async () => {
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: HASTY,
+      hasHttp: true,
+    });
+  });
+
+  afterEach(function () {
+    if (this.currentTest?.state === 'failed') process.stderr.write(cluster.stderr);
+  });
+
+  after(async () => {
+    await cluster.dispose();
+  });
+
+  it('is ready when it votes and is in sync again, so that all disks can be replaced in turn', async () => {
+    const admin = cluster.admin();
+    await admin.createTopic({ name: 'before', partitions: 3, replicationFactor: 3 });
+    const old = (await cluster.quorum()).voters;
+    for (const node of cluster.nodes) {
+      await node.server.kill();
+      await node.wipe();
+      await node.start();
+      await eventually(`node ${node.id} is ready`, 30_000, async () => {
+        const response = await fetch(`http://${node.server.listeners.HTTP!}/readyz`);
+        await response.text();
+        return response.ok || undefined;
+      });
+      const { voters } = await cluster.quorum();
+      expect(member(voters, node.id)!.directoryId).not.to.equal(member(old, node.id)!.directoryId);
+      expect(await node.cluster()).to.include({ topicCount: 1, underReplicatedPartitionCount: 0 });
+    }
+    await admin.createTopic({ name: 'after', partitions: 1, replicationFactor: 3 });
+  });
+});
+
+describe('a node that missed many metadata changes', function () {
+  this.timeout(180_000);
+
+  const TOPICS = 100;
+  const RECORDS = 100_000;
+  const KEYS = [
+    'retention.ms',
+    'segment.bytes',
+    'retention.bytes',
+    'segment.ms',
+    'max.message.bytes',
+    'index.interval.bytes',
+    'file.delete.delay.ms',
+    'flush.messages',
+    'flush.ms',
+    'segment.index.bytes',
+  ] as const;
+
+  let cluster: Cluster;
+
+  before(async () => {
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: {
+        ...HASTY,
+        'metadata.log.segment.bytes': `${MIB}`,
+        'metadata.max.retention.bytes': `${MIB}`,
+        'metadata.log.max.record.bytes.between.snapshots': `${MIB}`,
+      },
+    });
+  });
+
+  afterEach(function () {
+    if (this.currentTest?.state === 'failed') process.stderr.write(cluster.stderr);
+  });
+
+  after(async () => {
+    await cluster.dispose();
+  });
+
+  it('catches up with a snapshot if the log entries were deleted', async () => {
+    const admin = cluster.admin();
+    const names = Array.from({ length: TOPICS }, (_, n) => `topic-${n}`);
+    await admin.createTopics(names.map((name) => ({ name, partitions: 1, replicationFactor: 1 })));
+    const leader = await cluster.leader();
+    const late = cluster.nodes.find((node) => node !== leader)!;
+    await late.server.kill();
+    const had = (await cluster.quorum()).logEndOffset;
+
+    const decidedMs = performance.now();
+    let turn = 0;
+    while ((await leader.quorum()).commitOffset < had + RECORDS) {
+      turn += 1;
+      const changes = Object.fromEntries(KEYS.map((key) => [key, `${2_000_000 + turn}`]));
+      const altered = await admin.alterConfigs(
+        names.map((name) => ({ resource: { type: 'topic', name }, changes })),
+      );
+      for (const { error } of altered) expect(error).to.equal(undefined);
+    }
+    const tookMs = performance.now() - decidedMs;
+    const { logStartOffset, commitOffset } = await eventually('old log removed', 10_000, async () => {
+      const quorum = await leader.quorum();
+      return quorum.logStartOffset > had ? quorum : undefined;
+    });
+
+    const startMs = performance.now();
+    const started = late.start();
+    await eventually('all metadata on the late node', 30_000, async () => {
+      const found = (await cluster.quorum()).voters.find(({ nodeId }) => nodeId === late.id)!;
+      return found.matchOffset >= commitOffset || undefined;
+    });
+    const caughtUpMs = performance.now() - startMs;
+    await started;
+    const own = await eventually('a response from the late node', 5_000, () => late.quorum());
+    expect(own.appliedOffset).to.be.at.least(commitOffset);
+    expect(own.logStartOffset, 'caught up with a snapshot').to.be.at.least(logStartOffset);
+    const [described] = await late
+      .call(adminService.DescribeConfigs, {
+        resources: [{ type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: names[7]! }],
+        keys: ['retention.ms'],
+      })
+      .then(({ results }) => results);
+    expect(described!.entries[0]!.value).to.equal(`${2_000_000 + turn}`);
+    const data = late.server.dataDirectory;
+    process.stdout.write(
+      `      ${commitOffset - had} records decided in ${Math.round(tookMs)} ms; log begins at ${logStartOffset}, the late node had ${had}\n` +
+        `      caught up ${Math.round(caughtUpMs)} ms after its process began, and its log begins at ${own.logStartOffset}; store ${await sizeOf(join(data, 'metadata'))} bytes, log ${await sizeOf(join(data, '__cluster_metadata-0'))} bytes\n`,
+    );
+  });
+});

@@ -1,0 +1,74 @@
+// A client of RecordService for tests: a plain grpc-js client, as third-party clients are.
+import type { Client } from '@grpc/grpc-js';
+import { recordService } from '@tidemark/grpc';
+import type {
+  ConsumeAcknowledge,
+  ConsumeRecordsRequest,
+  ConsumeRecordsResponseOutput,
+  ProduceRecordsRequest,
+  ProduceRecordsResponseOutput,
+  ReceivedRecordOutput,
+} from '@tidemark/messages';
+import { TestStream } from '../../../packages/broker/test/harness.ts';
+
+type ProduceStream = TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>;
+
+export const producing = (client: Client): ProduceStream => {
+  const { path, requestSerialize, responseDeserialize } = recordService.ProduceRecords;
+  return new TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>(
+    client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize),
+  );
+};
+
+/** A client of ConsumeRecords. */
+export class Member {
+  readonly stream: TestStream<ConsumeRecordsRequest, ConsumeRecordsResponseOutput>;
+  readonly acknowledged: number[] = [];
+  readonly errors: string[] = [];
+  readonly lost: number[] = [];
+  #received: ReceivedRecordOutput[] = [];
+
+  constructor(client: Client, first: ConsumeRecordsRequest) {
+    const { path, requestSerialize, responseDeserialize } = recordService.ConsumeRecords;
+    this.stream = new TestStream(client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize));
+    this.stream.send(first);
+  }
+
+  acknowledge(records: readonly { readonly id: number }[], rest: ConsumeAcknowledge = {}): void {
+    this.stream.send({ acknowledge: { ids: records.map(({ id }) => id), ...rest } });
+  }
+
+  /** Returns the next `count` records. */
+  async take(count: number): Promise<ReceivedRecordOutput[]> {
+    await this.until(() => this.#received.length >= count);
+    return this.#received.splice(0, count);
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    while (!isDone())
+      if (!(await this.#next())) throw new Error(`the stream has ended: ${this.errors.join()}`);
+  }
+
+  /** Leaves the group and waits for the end of the stream. */
+  async leave(): Promise<void> {
+    this.stream.call.end?.();
+    await this.end();
+  }
+
+  async end(): Promise<void> {
+    while (await this.#next());
+  }
+
+  async #next(): Promise<boolean> {
+    const message = await this.stream.next();
+    if (message === undefined) return false;
+    this.#received.push(...message.records);
+    this.acknowledged.push(...message.acknowledgedIds);
+    this.lost.push(...message.lostIds);
+    if (message.error !== null) this.errors.push(message.error.name);
+    return true;
+  }
+}
+
+export const valuesOf = (records: readonly ReceivedRecordOutput[]): readonly string[] =>
+  records.map(({ value }) => Buffer.from(value!).toString());

@@ -1,0 +1,78 @@
+// A client of RecordService is connected to one of three brokers, which finds the others.
+import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
+import { expect } from 'chai';
+import { Cluster, eventually, HASTY, type ClusterNode } from '../cluster.ts';
+import { Member, producing, valuesOf } from './record-client.ts';
+
+const PARTITIONS = 3;
+
+describe('RecordService in a cluster', function () {
+  this.timeout(180_000);
+  let cluster: Cluster;
+  const clients: Client[] = [];
+
+  before(async () => {
+    const settings = {
+      ...HASTY,
+      'offsets.topic.num.partitions': '1',
+    };
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
+    const assignments = [1, 2, 3].map((id) => [id, (id % 3) + 1, ((id + 1) % 3) + 1]);
+    await cluster.admin().createTopic({ name: 'orders', assignments });
+  });
+  after(async () => {
+    for (const client of clients) client.close();
+    await cluster.dispose();
+  });
+
+  function connect({ address }: ClusterNode): Client {
+    const client = new Client(address, credentials.createInsecure());
+    clients.push(client);
+    return client;
+  }
+
+  /** Sends one record to each partition. Each has another leader. */
+  async function write(node: ClusterNode, value: string): Promise<void> {
+    const stream = producing(connect(node));
+    for (let partition = 0; partition < PARTITIONS; partition++) {
+      stream.send({ topic: 'orders', partition, records: [{ value: Buffer.from(value) }] });
+    }
+    stream.call.end?.();
+    for (let answer = await stream.next(); answer !== undefined; answer = await stream.next()) {
+      expect(answer.receipts[0]?.error).to.equal(null);
+    }
+  }
+
+  it('continues on another broker after a kill and after a shutdown of its own', async () => {
+    const [first, second, third] = [1, 2, 3].map((id) => cluster.node(id));
+    // Otherwise, the group would wait 45 s for the broker that was killed.
+    const join = { join: { group: 'billing', topics: ['orders'], member: 'worker-1' } };
+    await write(first!, 'a');
+    const killed = new Member(connect(second!), join);
+    const records = await killed.take(PARTITIONS);
+    killed.acknowledge(records.slice(1));
+    await killed.until(() => killed.acknowledged.length === PARTITIONS - 1);
+    const failure = killed.end().catch((error: unknown) => error as ServiceError);
+    const killedMs = performance.now();
+    await second!.server.kill();
+    expect(await failure).to.be.an('error');
+
+    const stopped = new Member(connect(third!), join);
+    expect(await stopped.take(1)).to.have.nested.property('[0].partition', records[0]!.partition);
+    expect(performance.now() - killedMs).to.be.below(30_000);
+    await second!.start();
+    await eventually('all replicas are in sync', 20_000, async () => {
+      const { partitions } = await cluster.admin().describeTopic('orders');
+      return partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 3) || undefined;
+    });
+    const ending = stopped.end();
+    expect(await third!.server.stop()).to.equal(0);
+    await ending;
+    expect(stopped.errors).to.deep.equal(['NETWORK_EXCEPTION']);
+
+    await write(second!, 'b');
+    const last = new Member(connect(first!), join);
+    expect(valuesOf(await last.take(4)).toSorted()).to.deep.equal(['a', 'b', 'b', 'b']);
+    await last.leave();
+  });
+});
