@@ -472,3 +472,16 @@ describe('DescribeConfigs', () => {
     expect((await describe(true)).results[0]?.error).to.equal(null);
   });
 });
+
+describe('DescribeProducers', () => {
+  it('returns an error for each partition on a node without the broker role', async () => {
+    const request = { partitions: [{ topic: 'orders', partition: 0 }] };
+    const { results } = await call(
+      adminService.DescribeProducers,
+      requests.describeProducers,
+      leader(),
+      request,
+    );
+    expect(results.map(({ error }) => error?.name)).to.deep.equal(['NOT_LEADER_OR_FOLLOWER']);
+  });
+});

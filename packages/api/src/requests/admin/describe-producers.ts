@@ -1,27 +1,29 @@
 // AdminService.DescribeProducers (KIP-664): lists the idempotent producers of partitions, as this broker's replicas know them.
 
-import { isFailure } from '@tidemark/core';
+import { failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
   type DescribeProducersRequestOutput,
   type DescribeProducersResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
+import type { NodeContext } from '../../node.ts';
 import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
 import { answerPartitions } from '../partitions.ts';
+
+const NO_BROKER = failure('NOT_LEADER_OR_FOLLOWER', 'this node is only a controller and has no partitions');
 
 export const describeProducers = defineRequest({
   name: 'DescribeProducers',
   allow: onTopics('partitions', 'read'),
   async handle(
-    { replicas }: BrokerContext,
+    { replicas }: NodeContext,
     { partitions }: DescribeProducersRequestOutput,
   ): Promise<DescribeProducersResponse> {
     const results = await answerPartitions(
       partitions.map((partition) => ({ ...partition, topicId: '' })),
       (_wire, address) => ({ address }),
-      (accepted) => accepted.map(({ address }) => replicas.producers(address)),
+      (accepted) => accepted.map(({ address }) => replicas?.producers(address) ?? NO_BROKER),
       ({ topic, partition }, producers) =>
         isFailure(producers)
           ? { topic, partition, error: failureDetail(producers) }
