@@ -1,8 +1,9 @@
 // How a request is declared: one object with its name, the permissions it needs and its handler. `runRequest` applies authorization, quotas
 // and metrics in the same way for every protocol.
 
-import type { AccessRule } from './access/access-rule.ts';
+import type { AccessRule, ItemsRule } from './access/access-rule.ts';
 import type { Caller } from './access/caller.ts';
+import type { ErrorField, FieldOf } from './message-fields.ts';
 
 /** One request as its protocol adapter received it. */
 export interface Call {
@@ -24,21 +25,36 @@ export interface Call {
   reset(): void;
 }
 
+/** The fields that a request needs in order to be forwarded. */
+export interface Forwarding<Request, Response> {
+  readonly timeout: FieldOf<Request, number>;
+  readonly error: ErrorField<Response>;
+}
+
+export const toActiveController = { timeout: 'timeoutMs', error: 'error' } as const;
+
 export interface RequestDefinition<Context, Request, Response> {
   /** The name of the RPC. Also used in metrics and in the log. */
   readonly name: string;
-  readonly allow: AccessRule;
+  readonly allow: AccessRule<Request, Response>;
   /** Number of partitions that the request creates or deletes. Counts against the quota `controller_mutation_rate` (KIP-599). */
   readonly mutations?: (request: Request, context: Context) => number;
   /** Size of the records in the request, in bytes. Limits the memory of requests that wait for a quota. */
   readonly recordBytes?: (request: Request) => number;
-  /** Answers from a node that is not the active controller are forwarded to it if the client cannot reach it. */
-  readonly forwarded?: boolean;
+  /** Set it to `toActiveController` if only that node can respond. Others forward the request if the client cannot reach it. */
+  readonly forwarded?: Forwarding<Request, Response>;
   /** Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug and ends the process. */
-  handle(context: Context, request: Request, call: Call): Promise<Response> | Response;
+  readonly handle: (context: Context, request: Request, call: Call) => Promise<Response> | Response;
 }
 
-/** Declares a request. */
+/** The quota of mutations rejects a request item by item, so it needs a rule that names the items. */
+type MutationsHaveItems<Request, Response> =
+  | { readonly mutations?: undefined }
+  | { readonly allow: ItemsRule<Request, Response> };
+
+/** Declares a request. The types are those of `handle`; everything else is checked against them. */
 export const defineRequest = <Context, Request, Response extends object>(
-  definition: RequestDefinition<Context, Request, Response>,
+  definition: {
+    readonly handle: (context: Context, request: Request, call: Call) => Promise<Response> | Response;
+  } & NoInfer<RequestDefinition<Context, Request, Response> & MutationsHaveItems<Request, Response>>,
 ): RequestDefinition<Context, Request, Response> => definition;

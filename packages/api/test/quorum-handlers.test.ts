@@ -4,6 +4,7 @@ import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import {
   openToAll,
   requests,
+  requestOfRpc,
   runRequest,
   forwardedRequests,
   type Call,
@@ -52,8 +53,8 @@ async function call<I, O>(
   request: I,
   listenerName = 'CLIENT',
 ): Promise<O> {
-  const arrived = method.requestDeserialize(method.requestSerialize(request)) as never;
-  const definition = Object.values(requests).find((each) => each.name === name) as never;
+  const arrived = method.requestDeserialize(method.requestSerialize(request));
+  const definition = requestOfRpc(name)!;
   const answer = (await runRequest(nodeContext(node, listenerName), definition, arrived, client)) as never;
   return method.responseDeserialize(method.responseSerialize(answer));
 }
@@ -140,7 +141,7 @@ describe('DescribeQuorum', () => {
     const voterIds = [1, 2, 3];
     const one = new StoryNode(controllers, quorumOf({ voterIds, replicas }), 1);
     const broker = new StoryNode(controllers, quorumOf({ voterIds, role: 'observer' }), 4);
-    const served = forwardedRequests(nodeContext(one), Object.values(requests) as never);
+    const served = forwardedRequests(nodeContext(one));
     broker.onForward = async (method, bytes) => {
       try {
         return { ok: true, response: await served(method, bytes) };

@@ -9,7 +9,6 @@ import {
   isBrokerContext,
   maxHeldBytes,
   ownerPolicy,
-  requests,
   TrafficMeter,
   type OnDenied,
 } from '@tidemark/api';
@@ -51,7 +50,7 @@ export class RequestServer {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
     this.context = contextOf(node, process, this.#closing.signal);
-    node.metadata.serveForwarded(forwardedRequests(this.context, Object.values(requests) as never));
+    node.metadata.serveForwarded(forwardedRequests(this.context));
     this.#security = new NodeSecurity(this.context, verifyToken);
   }
 

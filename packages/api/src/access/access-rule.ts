@@ -1,168 +1,199 @@
 // The permissions that a request needs, with the operations and resources of Kafka's KafkaApis and ControllerApis. Every request declares
-// its rule.
+// its rule. A rule names the fields that it reads and writes, and compiles only if request and response have them with the right types.
 
-import type { AclOperation, AclResourceType } from '@tidemark/core';
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
+import type { AclOperation, AclResourceType } from '@tidemark/core';
+import type { ConfigResourceOutput } from '@tidemark/messages';
+import type { ErrorField, FieldOf, ListField, ListItem, ResultsField } from '../message-fields.ts';
 
-/** One item of a request: the permission it requires, and the fields that identify it in the response if it is denied. */
-export interface Item {
+/** The resource that one item of a request refers to. */
+export interface Item<Result = unknown> {
   readonly type: AclResourceType;
   /** The operation must be allowed on all of these. Empty if the requested resource does not exist; the handler then returns the error. */
   readonly names: readonly string[];
-  readonly operation: AclOperation;
-  readonly answer: object;
+  /** The fields that identify the item in the response if it is denied. */
+  readonly identity: { readonly [Key in keyof Result]?: Result[Key] | undefined };
   /** The name and the topic ID in the request. Empty if they are missing. */
   readonly given: { readonly name: string; readonly topicId?: string | undefined };
 }
+
+interface TopicFields {
+  readonly topic?: string;
+  readonly name?: string;
+  readonly topicId?: string;
+  readonly partition?: number;
+}
+
+type TopicItem = TopicFields & ({ readonly topic: string } | { readonly name: string });
 
 /**
  * Returns the names of the topics that a request item refers to. An item can contain a name, an id or both, which may refer to two
  * different topics.
  */
-export type TopicNamesOf = (item: {
-  readonly topic?: string;
-  readonly name?: string;
-  readonly topicId?: string;
-}) => readonly string[];
+export type TopicNamesOf = (item: TopicFields) => readonly string[];
 
-export interface ItemsRule {
-  readonly kind: 'items';
-  /** The repeated fields of the request and of the response, whose items correspond to each other. */
-  readonly request: string;
-  readonly response: string;
-  readonly item: (item: never, topicNames: TopicNamesOf) => Item;
-  /** Also requires this operation on the request's group. */
-  readonly group?: AclOperation;
-  /** Also requires this operation on the request's transactional ID. */
-  readonly transactionalId?: AclOperation;
+interface Alternatives {
   /** This operation on the cluster allows all items. */
   readonly orCluster?: AclOperation;
   /** This operation on the resource of an item allows it, too. */
   readonly orOperation?: AclOperation;
-  /** The items of the response have no error field, so a denied item rejects the whole request. */
-  readonly whole?: boolean;
 }
 
-export type AccessRule =
+/** Denied items never reach the handler. Their errors are inserted into the response at their positions. */
+export interface ItemsRule<Request, Response> extends Alternatives {
+  readonly kind: 'items';
+  readonly operation: AclOperation;
+  /** The repeated fields of the request and of the response, whose items correspond to each other. */
+  readonly request: FieldOf<Request, readonly unknown[]>;
+  readonly response: ResultsField<Response>;
+  readonly items: (request: Request, topicNames: TopicNamesOf) => readonly Item<ListItem<Response>>[];
+}
+
+/** One denied item rejects the whole request. For responses whose items have no error field. */
+export interface EveryItemRule<Request, Response> {
+  readonly kind: 'everyItem';
+  readonly operation: AclOperation;
+  readonly items: (request: Request, topicNames: TopicNamesOf) => readonly Item[];
+  readonly error: ErrorField<Response>;
+}
+
+/** Requires the operation on the resource whose name is in a field of the request. */
+export interface ResourceRule<Request, Response> {
+  readonly kind: 'resource';
+  readonly operation: AclOperation;
+  readonly type: AclResourceType;
+  readonly name: FieldOf<Request, string>;
+  readonly error: ErrorField<Response>;
+  /** Applies instead if the name is empty. */
+  readonly ifUnnamed?: AccessRule<Request, Response>;
+}
+
+/** Requires `operation` on the cluster or `onTopic` on any topic. */
+export interface ClusterOrTopicRule<Response> {
+  readonly kind: 'clusterOrTopic';
+  readonly operation: AclOperation;
+  readonly onTopic: AclOperation;
+  readonly error: ErrorField<Response>;
+}
+
+/** Removes the items that the client may not describe from the response. */
+export interface FilterRule<Response> extends Pick<Alternatives, 'orCluster'> {
+  readonly kind: 'filter';
+  readonly type: AclResourceType;
+  readonly response: ListField<Response>;
+  readonly name: FieldOf<ListItem<Response>, string | undefined>;
+}
+
+export type AccessRule<Request, Response> =
   /** Allowed without authentication, and not subject to quotas. */
   | { readonly kind: 'open' }
   /** Allowed for every authenticated client. */
   | { readonly kind: 'known' }
-  | { readonly kind: 'cluster'; readonly operation: AclOperation }
-  /** Requires `operation` on the cluster or `onTopic` on any topic. The response must have an error field. */
-  | { readonly kind: 'clusterOrTopic'; readonly operation: AclOperation; readonly onTopic: AclOperation }
-  | { readonly kind: 'group'; readonly operation: AclOperation }
-  /** The operation on the request's transactional ID, and `group` on its group. */
-  | {
-      readonly kind: 'transactionalId';
-      readonly operation: AclOperation;
-      readonly group?: AclOperation;
-      /** Applies instead if the request has no transactional ID. */
-      readonly without?: AccessRule;
-    }
-  | ItemsRule
-  /** Removes the items that the client may not describe from the response. */
-  | {
-      readonly kind: 'hidden';
-      readonly response: string;
-      readonly type: AclResourceType;
-      readonly nameOf: (item: never) => string;
-      /** This operation on the cluster allows all items. */
-      readonly orCluster?: AclOperation;
-    }
   /** The handler checks the permissions itself, because the request names resources at several levels. */
-  | { readonly kind: 'handler' };
+  | { readonly kind: 'handler' }
+  | { readonly kind: 'cluster'; readonly operation: AclOperation }
+  | ClusterOrTopicRule<Response>
+  | ResourceRule<Request, Response>
+  | ItemsRule<Request, Response>
+  | EveryItemRule<Request, Response>
+  | FilterRule<Response>
+  | { readonly kind: 'all'; readonly rules: readonly AccessRule<Request, Response>[] };
 
-/** Requires the operation on the topic of each item. */
-export const onTopics = (
-  request: string,
-  operation: AclOperation,
-  rest: Partial<ItemsRule> = {},
-  response = 'results',
-): ItemsRule => ({
-  kind: 'items',
-  request,
-  response,
-  item: (
-    item: { topic?: string; name?: string; topicId?: string; partition?: number },
-    topicNames: TopicNamesOf,
-  ): Item => ({
-    type: 'topic',
-    names: topicNames(item),
-    operation,
-    answer: { topic: item.topic, name: item.name, topicId: item.topicId, partition: item.partition },
-    given: { name: item.topic ?? item.name ?? '', topicId: item.topicId },
-  }),
-  ...rest,
-});
+/** Allowed for every authenticated client. */
+export const anyone = { kind: 'known' } as const;
 
-/** Requires the operation on each group of `groupIds`. */
-export const onGroups = (response: string, operation: AclOperation): ItemsRule => ({
-  kind: 'items',
-  request: 'groupIds',
-  response,
-  item: (groupId: string): Item => ({
-    type: 'group',
-    names: [groupId],
-    operation,
-    answer: { groupId },
-    given: { name: groupId },
-  }),
-});
+/** The handler checks the permissions. */
+export const checkedByHandler = { kind: 'handler' } as const;
 
-/** Requires the operation on each transactional ID of `transactionalIds`. */
-export const onTransactionalIds = (response: string, operation: AclOperation): ItemsRule => ({
-  kind: 'items',
-  request: 'transactionalIds',
-  response,
-  item: (transactionalId: string): Item => ({
-    type: 'transactional-id',
-    names: [transactionalId],
-    operation,
-    answer: { transactionalId },
-    given: { name: transactionalId },
-  }),
-});
-
-interface ConfigItem {
-  readonly type?: string;
-  readonly name?: string;
-}
-
-/** Requires the operation on the topic or group of each item, or on the cluster for the configuration of brokers. */
-export const onConfigs = (
-  operation: AclOperation,
-  resourceOf: (item: never) => ConfigItem | null,
-): ItemsRule => ({
-  kind: 'items',
-  request: 'resources',
-  response: 'results',
-  item: (item: never): Item => {
-    const resource = resourceOf(item);
-    const name = resource?.name ?? '';
-    const shared = { operation, answer: { resource }, given: { name } };
-    switch (resource?.type) {
-      case 'CONFIG_RESOURCE_TYPE_TOPIC':
-        return { type: 'topic', names: [name], ...shared };
-      case 'CONFIG_RESOURCE_TYPE_GROUP':
-        return { type: 'group', names: [name], ...shared };
-      case undefined:
-      default:
-        return { type: 'cluster', names: [CLUSTER_RESOURCE], ...shared };
-    }
-  },
-});
+/** Applies the rules in order. Each one sees only what the previous ones have permitted. */
+export const allOf = <const Rules extends readonly unknown[]>(...rules: Rules) =>
+  ({ kind: 'all', rules }) as const;
 
 /** Requires the operation on the cluster. */
-export const onCluster = (operation: AclOperation): AccessRule => ({ kind: 'cluster', operation });
+export const onCluster = (operation: AclOperation) => ({ kind: 'cluster', operation }) as const;
+
 /** Requires the operation on the request's group. */
-export const onGroup = (operation: AclOperation): AccessRule => ({ kind: 'group', operation });
-/** Requires the operation on the request's transactional ID, and `group` on its group. */
-export const onTransactionalId = (operation: AclOperation, group?: AclOperation): AccessRule =>
-  group === undefined
-    ? { kind: 'transactionalId', operation }
-    : { kind: 'transactionalId', operation, group };
-/** Allowed for every authenticated client. */
-export const anyone: AccessRule = { kind: 'known' };
-/** The handler checks the permissions. */
-export const checkedByHandler: AccessRule = { kind: 'handler' };
+export const onGroup = (operation: AclOperation) =>
+  ({ kind: 'resource', operation, type: 'group', name: 'groupId', error: 'error' }) as const;
+
+/** Requires the operation on the request's transactional ID. */
+export const onTransactionalId = (operation: AclOperation) =>
+  ({
+    kind: 'resource',
+    operation,
+    type: 'transactional-id',
+    name: 'transactionalId',
+    error: 'error',
+  }) as const;
+
+const topicsIn =
+  <Field extends string>(field: Field) =>
+  (request: Readonly<Record<Field, readonly TopicItem[]>>, topicNames: TopicNamesOf) =>
+    request[field].map((item): Item<TopicFields> => ({
+      type: 'topic',
+      names: topicNames(item),
+      identity: { topic: item.topic, name: item.name, topicId: item.topicId, partition: item.partition },
+      given: { name: item.topic ?? item.name ?? '', topicId: item.topicId },
+    }));
+
+/** Requires the operation on the topic of each item in the field `request`. The response has the errors in `results`. */
+export const onTopics = <Field extends string>(
+  request: Field,
+  operation: AclOperation,
+  or: Alternatives = {},
+) => ({ kind: 'items', operation, request, response: 'results', items: topicsIn(request), ...or }) as const;
+
+/** Like `onTopics`, but one denied topic rejects the whole request. */
+export const onEveryTopic = <Field extends string>(request: Field, operation: AclOperation) =>
+  ({ kind: 'everyItem', operation, items: topicsIn(request), error: 'error' }) as const;
+
+const named = <Identity>(type: AclResourceType, name: string, identity: Identity) => ({
+  type,
+  names: [name],
+  identity,
+  given: { name },
+});
+
+/** Requires the operation on each group of `groupIds`. The field `response` has the errors. */
+export const onGroups = <Field extends string>(response: Field, operation: AclOperation) =>
+  ({
+    kind: 'items',
+    operation,
+    request: 'groupIds',
+    response,
+    items: ({ groupIds }: { readonly groupIds: readonly string[] }) =>
+      groupIds.map((groupId) => named('group', groupId, { groupId })),
+  }) as const;
+
+/** Requires the operation on each transactional ID of `transactionalIds`. The field `response` has the errors. */
+export const onTransactionalIds = <Field extends string>(response: Field, operation: AclOperation) =>
+  ({
+    kind: 'items',
+    operation,
+    request: 'transactionalIds',
+    response,
+    items: ({ transactionalIds }: { readonly transactionalIds: readonly string[] }) =>
+      transactionalIds.map((transactionalId) =>
+        named('transactional-id', transactionalId, { transactionalId }),
+      ),
+  }) as const;
+
+function configItem(resource: ConfigResourceOutput | null) {
+  if (resource?.type === 'CONFIG_RESOURCE_TYPE_TOPIC') return named('topic', resource.name, { resource });
+  if (resource?.type === 'CONFIG_RESOURCE_TYPE_GROUP') return named('group', resource.name, { resource });
+  return named('cluster', CLUSTER_RESOURCE, { resource });
+}
+
+/** Requires the operation on the topic or group of each item of `resources`, or on the cluster for the configuration of brokers. */
+export const onConfigs = <Resource>(
+  operation: AclOperation,
+  resourceOf: (item: Resource) => ConfigResourceOutput | null,
+) =>
+  ({
+    kind: 'items',
+    operation,
+    request: 'resources',
+    response: 'results',
+    items: ({ resources }: { readonly resources: readonly Resource[] }) =>
+      resources.map((item) => configItem(resourceOf(item))),
+  }) as const;

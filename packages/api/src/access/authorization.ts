@@ -4,7 +4,24 @@
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { type AclOperation, type AclResourceType, type ErrorName, TidemarkError } from '@tidemark/core';
 import { errorDetail, type WireError } from '@tidemark/messages';
-import type { AccessRule, Item, ItemsRule, TopicNamesOf } from './access-rule.ts';
+import {
+  errorResponse,
+  fieldOf,
+  listOf,
+  resultsResponse,
+  type ErrorField,
+  type ListItem,
+} from '../message-fields.ts';
+import type {
+  AccessRule,
+  ClusterOrTopicRule,
+  EveryItemRule,
+  FilterRule,
+  Item,
+  ItemsRule,
+  ResourceRule,
+  TopicNamesOf,
+} from './access-rule.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 import { refusalText, topicRefusalText } from './refusal-text.ts';
@@ -16,17 +33,19 @@ const errors: Readonly<Record<AclResourceType, ErrorName>> = {
   'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
 };
 
-export interface Permitted {
+interface Permitted<Request, Response> {
   /** The request without its denied items. */
-  readonly request: object;
-  /** Completes the handler's response. Undefined if it is complete. */
-  readonly complete?: (response: object) => object;
+  readonly request: Request;
+  /** Completes the handler's response. */
+  readonly complete: (response: Response) => Response;
 }
 
 /** Nothing of the request is permitted. */
-export interface Denied {
-  readonly response: object;
+interface Denied<Response> {
+  readonly response: Response;
 }
+
+export type Decision<Request, Response> = Permitted<Request, Response> | Denied<Response>;
 
 export interface AuthorizationParts {
   readonly authorizer: Authorizer;
@@ -36,7 +55,8 @@ export interface AuthorizationParts {
   readonly onDenied: () => void;
 }
 
-type Items = Readonly<Record<string, readonly never[] | undefined>>;
+const unchanged = <Response>(response: Response): Response => response;
+const permitted = <Request>(request: Request) => ({ request, complete: unchanged });
 
 export class Authorization {
   readonly #parts: AuthorizationParts;
@@ -46,26 +66,31 @@ export class Authorization {
   }
 
   /** Throws CLUSTER_AUTHORIZATION_FAILED if the rule concerns the cluster and is not fulfilled. */
-  check(rule: AccessRule, request: object): Permitted | Denied {
+  check<Request, Response>(
+    rule: AccessRule<Request, Response>,
+    request: Request,
+  ): Decision<Request, Response> {
     switch (rule.kind) {
       case 'open':
       case 'known':
       case 'handler':
-        return { request };
+        return permitted(request);
       case 'cluster':
-        if (this.#onCluster(rule.operation)) return { request };
+        if (this.#onCluster(rule.operation)) return permitted(request);
         this.#parts.onDenied();
         throw new TidemarkError(errors.cluster, refusalText(this.#parts.caller, rule.operation, 'cluster'));
       case 'clusterOrTopic':
-        return this.#onClusterOrTopic(rule, request);
-      case 'group':
-        return this.#onGroup(rule.operation, request) ?? { request };
-      case 'transactionalId':
-        return this.#onTransactionalId(rule, request);
-      case 'hidden':
-        return { request, ...this.#visible(rule) };
+        return this.#clusterOrTopic(rule, request);
+      case 'resource':
+        return this.#resource(rule, request);
       case 'items':
         return this.#items(rule, request);
+      case 'everyItem':
+        return this.#everyItem(rule, request);
+      case 'filter':
+        return this.#filter(rule, request);
+      case 'all':
+        return this.#all(rule.rules, request);
     }
   }
 
@@ -77,96 +102,102 @@ export class Authorization {
     return this.#allows(operation, 'cluster', CLUSTER_RESOURCE);
   }
 
-  #onClusterOrTopic(
-    { operation, onTopic }: Extract<AccessRule, { kind: 'clusterOrTopic' }>,
-    request: object,
-  ): Permitted | Denied {
+  #denied<Response>(field: ErrorField<Response>, error: WireError): Denied<Response> {
+    this.#parts.onDenied();
+    return { response: errorResponse(field, error) };
+  }
+
+  #clusterOrTopic<Request, Response>(
+    { operation, onTopic, error }: ClusterOrTopicRule<Response>,
+    request: Request,
+  ): Decision<Request, Response> {
     const { authorizer, caller } = this.#parts;
-    if (this.#onCluster(operation) || authorizer.allowsSome(caller, onTopic, 'topic')) return { request };
-    return this.#denied(errorDetail(errors.cluster, refusalText(caller, onTopic, 'topic')));
+    if (this.#onCluster(operation) || authorizer.allowsSome(caller, onTopic, 'topic'))
+      return permitted(request);
+    return this.#denied(error, errorDetail(errors.cluster, refusalText(caller, onTopic, 'topic')));
   }
 
-  #denied(error: WireError): Denied {
+  #resource<Request, Response>(
+    rule: ResourceRule<Request, Response>,
+    request: Request,
+  ): Decision<Request, Response> {
+    const { operation, type, ifUnnamed } = rule;
+    const name = fieldOf<Request, string>(request, rule.name);
+    if (name === '' && ifUnnamed !== undefined) return this.check(ifUnnamed, request);
+    if (this.#allows(operation, type, name)) return permitted(request);
+    const text = refusalText(this.#parts.caller, operation, type, name);
+    return this.#denied(rule.error, errorDetail(errors[type], text));
+  }
+
+  #items<Request, Response>(
+    rule: ItemsRule<Request, Response>,
+    request: Request,
+  ): Decision<Request, Response> {
+    if (rule.orCluster !== undefined && this.#onCluster(rule.orCluster)) return permitted(request);
+    const denials = rule.items(request, this.#parts.topicNames).map((item) => {
+      const error = this.#errorOf(item, rule.operation, rule.orOperation);
+      return error && { ...item.identity, error };
+    });
+    if (!denials.some(isThere)) return permitted(request);
     this.#parts.onDenied();
-    return { response: { error } };
-  }
-
-  #onTransactionalId(
-    { operation, group, without }: Extract<AccessRule, { kind: 'transactionalId' }>,
-    request: object,
-  ): Permitted | Denied {
-    const { transactionalId } = request as { readonly transactionalId: string };
-    if (transactionalId === '' && without !== undefined) return this.check(without, request);
-    return (
-      this.#onId(operation, transactionalId) ??
-      (group === undefined ? undefined : this.#onGroup(group, request)) ?? { request }
-    );
-  }
-
-  /** Returns undefined if the operation is allowed. */
-  #onId(operation: AclOperation, transactionalId: string): Denied | undefined {
-    const type = 'transactional-id';
-    if (this.#allows(operation, type, transactionalId)) return undefined;
-    const text = refusalText(this.#parts.caller, operation, type, transactionalId);
-    return this.#denied(errorDetail(errors[type], text));
-  }
-
-  /** Returns undefined if the operation is allowed. */
-  #onGroup(operation: AclOperation, request: object): Denied | undefined {
-    const { groupId } = request as { readonly groupId: string };
-    if (this.#allows(operation, 'group', groupId)) return undefined;
-    return this.#denied(
-      errorDetail(errors.group, refusalText(this.#parts.caller, operation, 'group', groupId)),
-    );
-  }
-
-  #visible(rule: Extract<AccessRule, { kind: 'hidden' }>): Pick<Permitted, 'complete'> {
-    const { response: field, type, nameOf, orCluster } = rule;
-    if (orCluster !== undefined && this.#onCluster(orCluster)) return {};
+    if (denials.every(isThere)) return { response: resultsResponse(rule.response, denials) };
+    const all = fieldOf<Request, readonly unknown[]>(request, rule.request);
     return {
+      request: { ...request, [rule.request]: all.filter((_, at) => denials[at] === undefined) },
       complete: (response) => {
-        const items = (response as Items)[field];
-        if (items === undefined) return response;
-        return { ...response, [field]: items.filter((item) => this.#allows('describe', type, nameOf(item))) };
-      },
-    };
-  }
-
-  #items(rule: ItemsRule, request: object): Permitted | Denied {
-    const { transactionalId = '' } = request as { readonly transactionalId?: string };
-    const denied =
-      (rule.transactionalId === undefined ? undefined : this.#onId(rule.transactionalId, transactionalId)) ??
-      (rule.group === undefined ? undefined : this.#onGroup(rule.group, request));
-    if (denied !== undefined) return denied;
-    if (rule.orCluster !== undefined && this.#onCluster(rule.orCluster)) return { request };
-    const all = (request as Items)[rule.request] ?? [];
-    const items = all.map((item) => rule.item(item, this.#parts.topicNames));
-    const refusals = items.map((item) => this.#refusalOf(item, rule));
-    const first = refusals.find(isThere);
-    if (first === undefined) return { request, ...(rule.whole === true ? this.#visibleTopics(rule) : {}) };
-    if (rule.whole === true) return this.#denied(first);
-    this.#parts.onDenied();
-    const results = items.map(({ answer }, at) => ({ ...answer, error: refusals[at] }));
-    if (refusals.every(isThere)) return { response: { [rule.response]: results } };
-    return {
-      request: { ...request, [rule.request]: all.filter((_, at) => refusals[at] === undefined) },
-      complete: (response) => {
-        const told: readonly object[] | undefined = (response as Items)[rule.response];
+        const results = listOf(response, rule.response);
         let next = 0;
-        const merged = results.map((result) => (result.error === undefined ? told?.[next++] : result));
+        const merged = denials.map((denial) => denial ?? results[next++]);
         return { ...response, [rule.response]: merged.filter(isThere) };
       },
     };
   }
 
-  /** Removes the topics that the client may not describe from a response that lists all topics. */
-  #visibleTopics(rule: ItemsRule): Pick<Permitted, 'complete'> {
-    const nameOf = (item: { topic: string }): string => item.topic;
-    return this.#visible({ kind: 'hidden', response: rule.response, type: 'topic', nameOf });
+  #everyItem<Request, Response>(
+    rule: EveryItemRule<Request, Response>,
+    request: Request,
+  ): Decision<Request, Response> {
+    const items = rule.items(request, this.#parts.topicNames);
+    const error = items.map((item) => this.#errorOf(item, rule.operation)).find(isThere);
+    return error === undefined ? permitted(request) : this.#denied(rule.error, error);
+  }
+
+  #filter<Request, Response>(
+    { type, response: field, name, orCluster }: FilterRule<Response>,
+    request: Request,
+  ): Decision<Request, Response> {
+    if (orCluster !== undefined && this.#onCluster(orCluster)) return permitted(request);
+    const isVisible = (item: ListItem<Response>): boolean =>
+      this.#allows('describe', type, fieldOf<ListItem<Response>, string | undefined>(item, name) ?? '');
+    return {
+      request,
+      complete: (response) => {
+        const items = listOf(response, field);
+        return items.length === 0 ? response : { ...response, [field]: items.filter(isVisible) };
+      },
+    };
+  }
+
+  #all<Request, Response>(
+    rules: readonly AccessRule<Request, Response>[],
+    request: Request,
+  ): Decision<Request, Response> {
+    let decision: Permitted<Request, Response> = permitted(request);
+    for (const rule of rules) {
+      const { complete } = decision;
+      const next = this.check(rule, decision.request);
+      if ('response' in next) return { response: complete(next.response) };
+      decision = { request: next.request, complete: (response) => complete(next.complete(response)) };
+    }
+    return decision;
   }
 
   /** Returns undefined if the item is allowed. */
-  #refusalOf({ operation, type, names, given }: Item, { orOperation }: ItemsRule): WireError | undefined {
+  #errorOf(
+    { type, names, given }: Omit<Item, 'identity'>,
+    operation: AclOperation,
+    orOperation?: AclOperation,
+  ): WireError | undefined {
     const refused = names.find(
       (name) =>
         !this.#allows(operation, type, name) &&

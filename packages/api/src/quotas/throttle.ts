@@ -2,6 +2,7 @@
 
 import { errorDetail } from '@tidemark/messages';
 import { topicNamesIn } from '../access/topic-permission.ts';
+import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node.ts';
 import type { Call, RequestDefinition } from '../request.ts';
 
@@ -9,22 +10,20 @@ import type { Call, RequestDefinition } from '../request.ts';
  * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws THROTTLING_QUOTA_EXCEEDED if
  * too many throttled requests are already waiting.
  */
-export async function throttled<Context extends NodeContext>(
+export async function throttled<Context extends NodeContext, Request, Response>(
   context: Context,
-  { allow, mutations, recordBytes }: RequestDefinition<Context, object, object>,
-  request: object,
+  { allow, mutations, recordBytes }: RequestDefinition<Context, Request, Response>,
+  request: Request,
   call: Call,
-): Promise<object | undefined> {
+): Promise<Response | undefined> {
   const { quotas, metadata, metrics } = context;
   const quota = quotas.of(call.caller);
   if (mutations !== undefined && allow.kind === 'items') {
     if (quota.waitMs('controller_mutation_rate') > 0) {
       metrics.security.throttled('controller_mutation_rate');
-      const items = (request as Readonly<Record<string, readonly never[]>>)[allow.request] ?? [];
       const topicNames = topicNamesIn(() => metadata.image);
-      return {
-        [allow.response]: items.map((item) => ({ ...allow.item(item, topicNames).answer, error: busy })),
-      };
+      const results = allow.items(request, topicNames).map(({ identity }) => ({ ...identity, error: busy }));
+      return resultsResponse<Response>(allow.response, results);
     }
     quota.use('controller_mutation_rate', mutations(request, context));
   }

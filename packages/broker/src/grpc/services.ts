@@ -2,8 +2,10 @@
 
 import type { ServiceDefinition, UntypedHandleCall, UntypedServiceImplementation } from '@grpc/grpc-js';
 import {
+  requestOfRpc,
   requests,
   streams,
+  type BrokerContext,
   type NodeContext,
   type OnDenied,
   type RequestDefinition,
@@ -82,21 +84,19 @@ export function clientServices(
 
 const allStreams = { ...streams, consumeRecords, produceRecords };
 
-type Rpcs = typeof adminService &
-  typeof clusterService &
-  typeof groupService &
+type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;
+/** The RPCs of `BROKER_SERVICES`. */
+type BrokerRpcs = typeof groupService &
   typeof logService &
-  typeof quorumService &
   typeof scheduleService &
   typeof recordService &
-  typeof securityService &
   typeof transactionService;
 /** These have their own codecs and response types. */
 type OnHotPath = 'Produce' | 'Fetch' | 'ShareFetch';
 type Streams = Capitalize<keyof typeof allStreams>;
 
-/** The requests of the API with the message types of their RPCs. Fails to compile if a request has other types or is missing. */
-requests satisfies {
+/** The requests of the API with the message types of their RPCs. */
+type RequestsFor<Rpcs, Context> = {
   readonly [
     Name in keyof Rpcs as string extends Name
       ? never
@@ -107,16 +107,15 @@ requests satisfies {
     requestDeserialize(bytes: Buffer): infer Request;
     responseSerialize(response: infer Response): Buffer;
   }
-    ? RequestDefinition<never, Request, Response>
+    ? { readonly handle: RequestDefinition<Context, Request, Response>['handle'] }
     : never;
 };
 
-type AnyRequest = RequestDefinition<ProcessContext, object, object>;
+// Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
+requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, BrokerContext>;
+
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
-const requestsByName = new Map(
-  Object.values(requests).map((each) => [each.name, each as unknown as AnyRequest]),
-);
 const streamsByName = new Map(
   Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),
 );
@@ -128,7 +127,7 @@ function registration(
 ): ServiceRegistration {
   const handlers: Record<string, UntypedHandleCall> = {};
   for (const name of Object.keys(service)) {
-    const request = requestsByName.get(name);
+    const request = requestOfRpc(name);
     const stream = streamsByName.get(name);
     invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
     handlers[name] = (

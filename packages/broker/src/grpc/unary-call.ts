@@ -67,7 +67,7 @@ class UnaryCall implements Call {
 }
 
 /** `onDenied` is called once for each call of which at least one part is denied. */
-export function unaryCall<Context extends ProcessContext, Request extends object, Response extends object>(
+export function unaryCall<Context extends ProcessContext, Request, Response extends object>(
   context: Context,
   definition: RequestDefinition<Context, Request, Response>,
   onDenied?: OnDenied,
@@ -79,9 +79,9 @@ export function unaryCall<Context extends ProcessContext, Request extends object
       try {
         const { request } = call;
         if (request instanceof UndecodableRequest) throw new MalformedRequest(request.reason);
-        const response = await runRequest(context, definition as never, request, info, onDenied);
+        const response = await runRequest(context, definition, request, info, onDenied);
         const startedMs = clock.monotonicMs();
-        callback(null, response as Response);
+        callback(null, response);
         // Encoding large responses takes a substantial part of the time.
         if (!quotas.isOff) quotas.of(info.caller).use('request_percentage', clock.monotonicMs() - startedMs);
       } catch (thrown) {

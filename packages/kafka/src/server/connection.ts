@@ -379,8 +379,7 @@ export class Connection implements Received {
       software: this.#software,
       caller: call.caller,
       version: apiVersion,
-      run: (definition, request) =>
-        runRequest(context, definition as never, request, call, onDenied) as Promise<never>,
+      run: (definition, request) => runRequest(context, definition, request, call, onDenied),
     };
   }
 

@@ -23,9 +23,9 @@ export interface KafkaCall {
   /** The version of the request, which is also that of the response. */
   readonly version: number;
   /** Runs a request of `api` with this client's permissions and quotas. */
-  readonly run: <Request extends object, Response extends object>(
+  readonly run: <Request, Response extends object>(
     definition: RequestDefinition<BrokerContext, Request, Response>,
-    request: Request,
+    request: NoInfer<Request>,
   ) => Promise<Response>;
 }
 

@@ -22,12 +22,7 @@ const FOLLOWING_STATES = {
 
 export const describeReplicas = defineRequest({
   name: 'DescribeReplicas',
-  allow: {
-    kind: 'hidden',
-    response: 'replicas',
-    type: 'topic',
-    nameOf: (replica: { topic: string }) => replica.topic,
-  },
+  allow: { kind: 'filter', response: 'replicas', type: 'topic', name: 'topic' },
   handle(context: NodeContext, request: DescribeReplicasRequestOutput): DescribeReplicasResponse {
     const wanted = request.topics.length === 0 ? undefined : new Set(request.topics);
     const replicas = (context.replicas?.describeReplicas(wanted) ?? []).map((each): ReplicaDescription => ({

@@ -2,18 +2,18 @@
 // what it knows.
 
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { toActiveController, defineRequest } from '../../request.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
 import { healthReasons } from './cluster-health.ts';
 import { notController } from '../quorum/controller-hint.ts';
 import { leads } from '../quorum/describe-quorum.ts';
 import { whenCurrent } from '../linearizable.ts';
-import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
 
 export const describeClusterHealth = defineRequest({
   name: 'DescribeClusterHealth',
   allow: onCluster('describe'),
-  forwarded: true,
+  forwarded: toActiveController,
   async handle(
     context: QuorumContext,
     request: DescribeClusterHealthRequestOutput,

@@ -13,16 +13,16 @@ import {
   type AlterShareGroupOffsetsRequestOutput,
   type AlterShareGroupOffsetsResponse,
 } from '@tidemark/messages';
+import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { checkDistinct, groupIdOf, partitionResult } from './group-requests.ts';
-import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
+import { checkDistinct, groupIdOf, partitionResult } from './group-requests.ts';
 
 type Start = AlterShareGroupOffsetsRequestOutput['partitions'][number];
 
 export const alterShareGroupOffsets = defineRequest({
   name: 'AlterShareGroupOffsets',
-  allow: onTopics('partitions', 'read', { group: 'read' }),
+  allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,
     { groupId, partitions }: AlterShareGroupOffsetsRequestOutput,

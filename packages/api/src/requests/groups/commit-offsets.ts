@@ -7,14 +7,14 @@ import {
   type CommitOffsetsRequestOutput,
   type CommitOffsetsResponse,
 } from '@tidemark/messages';
+import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, instanceIdOf, memberIdOf, partitionResult, topicIdOf } from './group-requests.ts';
-import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
+import { asked, groupIdOf, instanceIdOf, memberIdOf, partitionResult, topicIdOf } from './group-requests.ts';
 
 export const commitOffsets = defineRequest({
   name: 'CommitOffsets',
-  allow: onTopics('offsets', 'read', { group: 'read' }),
+  allow: allOf(onGroup('read'), onTopics('offsets', 'read')),
   async handle(
     context: BrokerContext,
     request: CommitOffsetsRequestOutput,

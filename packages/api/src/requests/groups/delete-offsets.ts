@@ -5,14 +5,14 @@ import {
   type DeleteOffsetsRequestOutput,
   type DeleteOffsetsResponse,
 } from '@tidemark/messages';
+import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
-import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
+import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
 
 export const deleteOffsets = defineRequest({
   name: 'DeleteOffsets',
-  allow: onTopics('partitions', 'read', { group: 'delete' }),
+  allow: allOf(onGroup('delete'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,
     request: DeleteOffsetsRequestOutput,

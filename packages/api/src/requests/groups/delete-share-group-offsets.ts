@@ -6,14 +6,14 @@ import {
   type DeleteShareGroupOffsetsRequestOutput,
   type DeleteShareGroupOffsetsResponse,
 } from '@tidemark/messages';
+import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { groupIdOf } from './group-requests.ts';
-import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
+import { groupIdOf } from './group-requests.ts';
 
 export const deleteShareGroupOffsets = defineRequest({
   name: 'DeleteShareGroupOffsets',
-  allow: onTopics('topics', 'read', { group: 'delete' }),
+  allow: allOf(onGroup('delete'), onTopics('topics', 'read')),
   async handle(
     { groups, metadata: { image } }: BrokerContext,
     { groupId, topics }: DeleteShareGroupOffsetsRequestOutput,

@@ -12,7 +12,7 @@ import {
   type FetchOffsetsRequestOutput,
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
-import { onTopics } from '../../access/access-rule.ts';
+import { allOf, onEveryTopic, onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest } from '../../request.ts';
 import { checkDistinct, groupIdOf, memberIdOf, offsetPlace } from './group-requests.ts';
@@ -28,7 +28,12 @@ const unsure = ({ message }: Failure): Failure =>
 
 export const fetchOffsets = defineRequest({
   name: 'FetchOffsets',
-  allow: onTopics('partitions', 'describe', { group: 'describe', whole: true }, 'offsets'),
+  allow: allOf(
+    onGroup('describe'),
+    onEveryTopic('partitions', 'describe'),
+    // A request without partitions lists all topics.
+    { kind: 'filter', response: 'offsets', type: 'topic', name: 'topic' },
+  ),
   async handle(
     { groups, metadata }: BrokerContext,
     { groupId, memberId, memberEpoch, partitions, allPartitions, requireStable }: FetchOffsetsRequestOutput,

@@ -18,13 +18,7 @@ const STATES: readonly (GroupState | ConsumerGroupState)[] = [
 
 export const listGroups = defineRequest({
   name: 'ListGroups',
-  allow: {
-    kind: 'hidden',
-    response: 'groups',
-    type: 'group',
-    nameOf: (listed: { groupId: string }) => listed.groupId,
-    orCluster: 'describe',
-  },
+  allow: { kind: 'filter', response: 'groups', type: 'group', name: 'groupId', orCluster: 'describe' },
   handle({ groups }: BrokerContext, { states }: ListGroupsRequestOutput): ListGroupsResponse {
     const unknown = states.find((state) => !(STATES as readonly string[]).includes(state));
     if (unknown !== undefined) {

@@ -5,14 +5,14 @@ import {
   type RefreshOffsetsRequestOutput,
   type RefreshOffsetsResponse,
 } from '@tidemark/messages';
+import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
-import { onTopics } from '../../access/access-rule.ts';
 import { defineRequest, type Call } from '../../request.ts';
+import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
 
 export const refreshOffsets = defineRequest({
   name: 'RefreshOffsets',
-  allow: onTopics('partitions', 'read', { group: 'read' }),
+  allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,
     request: RefreshOffsetsRequestOutput,

@@ -8,6 +8,7 @@ import {
   type InitProducerIdResponse,
 } from '@tidemark/messages';
 import type { TransactionalId } from '@tidemark/transaction';
+import { onTransactionalId } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { asked } from '../transactions/transaction-requests.ts';
@@ -15,9 +16,8 @@ import { asked } from '../transactions/transaction-requests.ts';
 export const initProducerId = defineRequest({
   name: 'InitProducerId',
   allow: {
-    kind: 'transactionalId',
-    operation: 'write',
-    without: { kind: 'clusterOrTopic', operation: 'idempotent-write', onTopic: 'write' },
+    ...onTransactionalId('write'),
+    ifUnnamed: { kind: 'clusterOrTopic', operation: 'idempotent-write', onTopic: 'write', error: 'error' },
   },
   async handle(
     context: BrokerContext,

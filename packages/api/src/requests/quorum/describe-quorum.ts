@@ -9,11 +9,11 @@ import type {
   QuorumReplicaState,
   QuorumRole,
 } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { toActiveController, defineRequest } from '../../request.ts';
 import type { QuorumContext, ReplicaProgress } from './quorum-context.ts';
 import { notController } from './controller-hint.ts';
 import { whenCurrent } from '../linearizable.ts';
-import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
 
 const ROLES: Readonly<Record<Role, QuorumRole>> = {
   observer: 'QUORUM_ROLE_OBSERVER',
@@ -34,7 +34,7 @@ const NOT_KNOWN = { matchOffset: -1, lag: -1, lastContactMs: -1 } as const;
 export const describeQuorum = defineRequest({
   name: 'DescribeQuorum',
   allow: onCluster('describe'),
-  forwarded: true,
+  forwarded: toActiveController,
   async handle(
     context: QuorumContext,
     request: DescribeQuorumRequestOutput,

@@ -75,10 +75,10 @@ class ShareStream implements StreamHandler {
   ): Promise<ShareStreamAnswer> {
     const context = this.#context;
     if (fetch !== null) {
-      const response = await runRequest(context, shareFetch as never, fetch, call, this.#onDenied);
+      const response = await runRequest(context, shareFetch, fetch, call, this.#onDenied);
       return { correlationId, fetch: response };
     }
-    const response = await runRequest(context, shareAcknowledge as never, acknowledge!, call, this.#onDenied);
+    const response = await runRequest(context, shareAcknowledge, acknowledge!, call, this.#onDenied);
     return { correlationId, acknowledge: response };
   }
 

@@ -6,14 +6,14 @@ import {
   type AddOffsetsToTxnRequestOutput,
   type AddOffsetsToTxnResponse,
 } from '@tidemark/messages';
-import { onTransactionalId } from '../../access/access-rule.ts';
+import { onTransactionalId, allOf, onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { asked, offsetsPartition, producerOf } from './transaction-requests.ts';
 
 export const addOffsetsToTxn = defineRequest({
   name: 'AddOffsetsToTxn',
-  allow: onTransactionalId('write', 'read'),
+  allow: allOf(onTransactionalId('write'), onGroup('read')),
   async handle(
     context: BrokerContext,
     request: AddOffsetsToTxnRequestOutput,

@@ -8,14 +8,14 @@ import {
   type AddPartitionsToTxnResponse,
 } from '@tidemark/messages';
 import { findTopicIn } from '@tidemark/replica';
-import { onTopics } from '../../access/access-rule.ts';
+import { onTopics, allOf, onTransactionalId } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { asked, producerOf } from './transaction-requests.ts';
 
 export const addPartitionsToTxn = defineRequest({
   name: 'AddPartitionsToTxn',
-  allow: onTopics('partitions', 'write', { transactionalId: 'write' }),
+  allow: allOf(onTransactionalId('write'), onTopics('partitions', 'write')),
   async handle(
     context: BrokerContext,
     request: AddPartitionsToTxnRequestOutput,

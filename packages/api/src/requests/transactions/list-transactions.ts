@@ -17,12 +17,7 @@ const isUnfinished = (transaction: Transaction): boolean => isOpen(transaction) 
 
 export const listTransactions = defineRequest({
   name: 'ListTransactions',
-  allow: {
-    kind: 'hidden',
-    response: 'transactions',
-    type: 'transactional-id',
-    nameOf: (listed: { transactionalId: string }) => listed.transactionalId,
-  },
+  allow: { kind: 'filter', response: 'transactions', type: 'transactional-id', name: 'transactionalId' },
   handle(
     { transactions, clock }: BrokerContext,
     { states, producerIds, minDurationMs }: ListTransactionsRequestOutput,

@@ -7,7 +7,7 @@ import {
   type TxnOffsetCommitRequestOutput,
   type TxnOffsetCommitResponse,
 } from '@tidemark/messages';
-import { onTopics } from '../../access/access-rule.ts';
+import { onTopics, allOf, onGroup, onTransactionalId } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import {
@@ -22,7 +22,7 @@ import { offsetsPartition, producerOf, versionOf } from './transaction-requests.
 
 export const txnOffsetCommit = defineRequest({
   name: 'TxnOffsetCommit',
-  allow: onTopics('offsets', 'read', { group: 'read', transactionalId: 'write' }),
+  allow: allOf(onTransactionalId('write'), onGroup('read'), onTopics('offsets', 'read')),
   async handle(
     context: BrokerContext,
     request: TxnOffsetCommitRequestOutput,
