@@ -20,3 +20,7 @@ export { TrafficMeter } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
 export { checkDuplicates } from './requests/duplicates.ts';
 export { mayRepeatPartition } from './requests/partitions.ts';
+export { allowedOperations, groupsWithVisibleConfigs, mayJoinGroup } from './access/permission-queries.ts';
+export { featuresOf, METADATA_FEATURE } from './requests/cluster/features.ts';
+export { configuredHeartbeatMs } from './requests/groups/member-heartbeat.ts';
+export type { AddedPartitions } from './requests/transactions/add-partitions-as-broker.ts';

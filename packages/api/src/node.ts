@@ -1,7 +1,7 @@
 // What request handlers know of their node: its running parts, and the ports through which they log and measure. Handlers use no
 // module-level state. The protocol adapters add a listener name for each listener.
 
-import type { BrokerConfig } from '@tidemark/config';
+import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { BrokerId, Clock } from '@tidemark/core';
 import type { BrokerServices, DiskStatus } from '@tidemark/node';
 import type { MetadataNode } from '@tidemark/quorum';
@@ -19,6 +19,7 @@ export interface NodeContext {
   readonly self: BrokerId;
   /** The listener on which the request arrived. Responses contain each broker's address for the listener of this name. */
   readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
   readonly clusterId: string;
   readonly version: string;
   /** The node's static configuration: file, environment, flags. Dynamic overrides are in the metadata. */

@@ -1,7 +1,7 @@
 // A small simulated cluster for handler tests: a metadata image built from records, and a quorum node that returns what the test defines
 // and records the calls.
 
-import { brokerConfigs, resolveConfig } from '@tidemark/config';
+import { brokerConfigs, resolveConfig, listenerKind, type ListenerKind } from '@tidemark/config';
 import {
   ImageBuilder,
   MetadataImage,
@@ -225,6 +225,7 @@ export function configOf(file = ''): QuorumContext['config'] {
 export function contextOf(metadata: StoryNode, listenerName = 'CLIENT'): QuorumContext {
   return {
     listenerName,
+    listenerKind: listenerKind(listenerName) as ListenerKind,
     clusterId: 'cluster',
     version: '0.0.0',
     config: configOf(),

@@ -95,6 +95,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',
+    listenerKind: 'CLIENT',
   };
   if (broker === undefined) return shared;
   broker.internalProducer.usePolicy(ownerPolicy(shared));

@@ -6,6 +6,7 @@ export { createTopics } from '../requests/admin/create-topics.ts';
 export { deleteTopics } from '../requests/admin/delete-topics.ts';
 export { describeConfigs } from '../requests/admin/describe-configs.ts';
 export { describeLogDirs } from '../requests/admin/describe-log-dirs.ts';
+export { alterReplicaLogDirs } from '../requests/admin/describe-log-dirs.ts';
 export { describeProducers } from '../requests/admin/describe-producers.ts';
 export { describeReplicas } from '../requests/admin/describe-replicas.ts';
 export { describeTraffic } from '../requests/admin/describe-traffic.ts';
@@ -16,6 +17,7 @@ export { unregisterBroker } from '../requests/admin/unregister-broker.ts';
 export { upgradeMetadataVersion } from '../requests/admin/upgrade-metadata-version.ts';
 export { describeClusterHealth } from '../requests/cluster/describe-cluster-health.ts';
 export { describeCluster } from '../requests/cluster/describe-cluster.ts';
+export { checkFeatureUpdates } from '../requests/cluster/features.ts';
 export { getMetadata } from '../requests/cluster/get-metadata.ts';
 export { alterShareGroupOffsets } from '../requests/groups/alter-share-group-offsets.ts';
 export { commitOffsets } from '../requests/groups/commit-offsets.ts';
@@ -71,6 +73,7 @@ export { shareDescribeRecords } from '../requests/share/share-describe-records.t
 export { shareFetch } from '../requests/share/share-fetch.ts';
 export { shareRedeliver } from '../requests/share/share-redeliver.ts';
 export { addOffsetsToTxn } from '../requests/transactions/add-offsets-to-txn.ts';
+export { addPartitionsAsBroker } from '../requests/transactions/add-partitions-as-broker.ts';
 export { addPartitionsToTxn } from '../requests/transactions/add-partitions-to-txn.ts';
 export { describeTransactions } from '../requests/transactions/describe-transactions.ts';
 export { endTxn } from '../requests/transactions/end-txn.ts';
@@ -79,3 +82,4 @@ export { listTransactions } from '../requests/transactions/list-transactions.ts'
 export { pollPreparedTransactions } from '../requests/transactions/poll-prepared-transactions.ts';
 export { prepareTxn } from '../requests/transactions/prepare-txn.ts';
 export { txnOffsetCommit } from '../requests/transactions/txn-offset-commit.ts';
+export { writeTxnMarkers } from '../requests/transactions/write-txn-markers.ts';

@@ -88,7 +88,7 @@ export class NodeSecurity {
     servicesOf: (own: Context, onDenied: OnDenied) => readonly ServiceRegistration[],
   ): void {
     listeners.serve('CLIENT', (listener, connectionOf) => {
-      const own = { ...context, listenerName: listener.name };
+      const own = { ...context, listenerName: listener.name, listenerKind: listener.kind };
       return this.#gated(listener, connectionOf, own, servicesOf(own, this.#deniedLog()));
     });
   }
@@ -99,7 +99,7 @@ export class NodeSecurity {
     servicesOf: (own: Context, onDenied: OnDenied) => readonly ServiceRegistration[],
   ): readonly ServiceRegistration[] {
     // The clients run in the nodes, so they need the addresses for nodes.
-    const own = { ...context, listenerName: 'PEER' };
+    const own = { ...context, listenerName: 'PEER', listenerKind: 'PEER' };
     return gatedServices(servicesOf(own, this.#deniedLog()), forwardedCallGate);
   }
 
@@ -116,7 +116,7 @@ export class NodeSecurity {
     const protocol = listenerProtocol(config, name);
     const principals = new CertificatePrincipals(config, name);
     return {
-      context: { ...context, listenerName: name },
+      context: { ...context, listenerName: name, listenerKind: 'KAFKA' },
       principalOf: ({ certificate }) =>
         certificate === undefined ? ANONYMOUS : principals.ofSubject(subjectOf(certificate)),
       sasl: isSasl(protocol) ? this.#saslMechanisms() : undefined,

@@ -3,6 +3,7 @@
 import type { PartitionIndex } from '@tidemark/core';
 import type { Generation } from '@tidemark/group';
 import {
+  errorDetail,
   failureDetail,
   type CommitOffsetsRequestOutput,
   type CommitOffsetsResponse,
@@ -12,14 +13,20 @@ import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { asked, groupIdOf, instanceIdOf, memberIdOf, partitionResult, topicIdOf } from './group-requests.ts';
 
+interface Request extends CommitOffsetsRequestOutput {
+  /** Rejects members with the new group protocol (KIP-848), because the client would not understand their errors. */
+  readonly isClassicOnly?: boolean;
+}
+
 export const commitOffsets = defineRequest({
   name: 'CommitOffsets',
   allow: allOf(onGroup('read'), onTopics('offsets', 'read')),
-  async handle(
-    context: BrokerContext,
-    request: CommitOffsetsRequestOutput,
-    call: Call,
-  ): Promise<CommitOffsetsResponse> {
+  async handle(context: BrokerContext, request: Request, call: Call): Promise<CommitOffsetsResponse> {
+    if (request.isClassicOnly === true && context.groups.hasEpoch(request.groupId, request.memberId)) {
+      return {
+        error: errorDetail('UNSUPPORTED_VERSION', 'members with the new group protocol need OffsetCommit 9'),
+      };
+    }
     const response = await asked<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
       groupId: groupIdOf(request.groupId),

@@ -1,11 +1,12 @@
 // Heartbeats with the new group protocol, for consumer groups (KIP-848) and share groups (KIP-932).
 
+import { memberOverrides } from '@tidemark/coordinators';
 import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
 import { parsePartitionKey, type ConsumerHeartbeatRequest, type PartitionSet } from '@tidemark/group';
 import { failureDetail, type ConsumerGroupHeartbeatResponse } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node.ts';
-import { asked, topicIdOf } from './group-requests.ts';
+import { asked, groupIdOf, topicIdOf } from './group-requests.ts';
 import type { Call } from '../../request.ts';
 
 type Heartbeat = Omit<
@@ -61,4 +62,19 @@ function placesOf({ metadata }: BrokerContext, keys: PartitionSet) {
       partition,
       topic: metadata.image.topicById(topicIdOf(topicId)!)?.name ?? '',
     }));
+}
+
+/** The heartbeat interval that an operator has set for the group or the broker, in ms. Undefined if both have the default. */
+export function configuredHeartbeatMs(
+  { config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>,
+  groupId: string,
+  type: 'consumer' | 'share',
+): number | undefined {
+  const ofGroup = memberOverrides(() => metadata.image)(
+    groupIdOf(groupId),
+    type === 'share',
+  )?.heartbeatIntervalMs;
+  if (ofGroup !== undefined) return ofGroup;
+  const name = `group.${type}.heartbeat.interval.ms` as const;
+  return config.isSet(name) ? config.get(name) : undefined;
 }

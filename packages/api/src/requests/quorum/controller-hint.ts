@@ -1,18 +1,21 @@
 // Converts errors of the metadata quorum for responses. NOT_CONTROLLER errors include the address of the active controller.
 
-import { listenerKind } from '@tidemark/config';
 import { failure, type Failure } from '@tidemark/core';
 import { failureDetail, type ControllerHint, type WireError } from '@tidemark/messages';
 import { clientEndpoint } from '../cluster/metadata-answers.ts';
 import type { QuorumContext } from './quorum-context.ts';
 
 /** The active controller's address on the listener on which the request arrived, or else on its first client listener. */
-export function controllerHint({ metadata, listenerName }: QuorumContext): ControllerHint | undefined {
+export function controllerHint({
+  metadata,
+  listenerName,
+  listenerKind,
+}: QuorumContext): ControllerHint | undefined {
   const leader = metadata.quorum.leader;
   if (leader === undefined) return undefined;
   const broker = metadata.image.broker(leader.nodeId);
   // Kafka clients do not follow the address. Without one, this node forwards the request.
-  const isFollowed = broker !== undefined && listenerKind(listenerName) !== 'KAFKA';
+  const isFollowed = broker !== undefined && listenerKind !== 'KAFKA';
   const endpoint = isFollowed ? clientEndpoint(broker, listenerName) : undefined;
   return { leaderId: leader.nodeId, host: endpoint?.host ?? '', port: endpoint?.port ?? 0 };
 }

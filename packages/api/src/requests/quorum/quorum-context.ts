@@ -1,7 +1,7 @@
 // The parts of a node that the cluster and quorum handlers need: the metadata replica and access to the active controller. A subset of
 // NodeContext, so that tests need to provide less.
 
-import type { BrokerConfig } from '@tidemark/config';
+import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
 import type { DiskStatus } from '@tidemark/node';
 import type { MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/quorum';
@@ -29,6 +29,7 @@ export type ClusterMetadataNode = Pick<
 export interface QuorumContext {
   /** The listener on which the call arrived. Responses contain addresses for this listener. */
   readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
   readonly clusterId: string;
   readonly version: string;
   /** The node's static configuration. */

@@ -1,9 +1,8 @@
 // AlterReplicaLogDirs (KIP-113). A broker has a single log directory, so every replica is already in the right place, or its directory does not
 // exist. kafka-reassign-partitions.sh names the directories when it rolls back a reassignment.
 
-import { type BrokerContext, type RequestDefinition, requests } from '@tidemark/api';
+import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
-import type { DescribeLogDirsRequestOutput, DescribeLogDirsResponse } from '@tidemark/messages';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
@@ -28,12 +27,6 @@ export const alterReplicaLogDirs = api({
   },
 });
 
-const logDirs: RequestDefinition<BrokerContext, DescribeLogDirsRequestOutput, DescribeLogDirsResponse> = {
-  ...requests.describeLogDirs,
-  name: 'AlterReplicaLogDirs',
-  allow: { kind: 'cluster', operation: 'alter' },
-};
-
 type CodeOf = (path: string, topic: string, partition: number) => number;
 
 /** `codeOf` returns the error code for a replica that should be in a directory. */
@@ -56,7 +49,7 @@ const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: Code
 
 export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, {
   async handle({ run, context }, request) {
-    const { logDirs: own = [] } = await run(logDirs, {});
+    const { logDirs: own = [] } = await run(requests.alterReplicaLogDirs, {});
     const codeOf: CodeOf = (path, topic, partition) => {
       if (!own.some((each) => each.path === path)) return errorTable.LOG_DIR_NOT_FOUND.code;
       const exists = context.metadata.image.topicByName(topic)?.partitions[partition] !== undefined;

@@ -1,7 +1,7 @@
 // ListConfigResources (KIP-1142). Topics, brokers and groups have configs; version 0 only asks for client metrics, which Tidemark does not
 // have.
 
-import { requests } from '@tidemark/api';
+import { requests, groupsWithVisibleConfigs } from '@tidemark/api';
 import { errorCode, serve } from '../../server/handler.ts';
 import { BROKER, GROUP, TOPIC } from './config-resources.ts';
 import { api } from '../../wire/api.ts';
@@ -31,9 +31,7 @@ export const listConfigResourcesHandler = serve(listConfigResources, {
       allTopics: true,
       skipTopicCreation: true,
     });
-    const groups = context.metadata.image
-      .configuredGroups()
-      .filter((groupId) => context.authorizer.allows(caller, 'describe-configs', 'group', groupId));
+    const groups = groupsWithVisibleConfigs(context, caller);
     const resources = [
       ...topics.map(({ name = '' }) => ({ resourceName: name, resourceType: TOPIC })),
       ...brokers.map(({ id = 0 }) => ({ resourceName: String(id), resourceType: BROKER })),

@@ -3,11 +3,11 @@
 // Responses wait for a new assignment, as long as the client has no other request on the same connection. So members learn of changes at
 // once.
 
-import { requests } from '@tidemark/api';
+import { requests, configuredHeartbeatMs } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
-import { chosenIntervalMs, heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
+import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 import { api } from '../../wire/api.ts';
 import { array, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
 
@@ -51,7 +51,7 @@ export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
     const owned = topicPartitions?.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topic: '', topicId, partition })),
     );
-    const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'consumer'));
+    const patience = patienceOf(software.name, configuredHeartbeatMs(context, groupId, 'consumer'));
     const response = await run(requests.consumerGroupHeartbeat, {
       groupId,
       memberId,

@@ -1,6 +1,5 @@
 // Responses to heartbeats with the new group protocol, for consumer groups (KIP-848) and share groups (KIP-932).
 
-import type { BrokerContext } from '@tidemark/api';
 import type { ConsumerGroupHeartbeatResponse, WireError } from '@tidemark/messages';
 import { byTopic, errorCode } from '../../server/handler.ts';
 
@@ -22,18 +21,6 @@ const OTHERS: Patience = { maxWaitMs: 1_000, minIntervalMs: 1_500 };
 export function patienceOf(softwareName: string, intervalMs = 0): Patience {
   const { maxWaitMs, minIntervalMs } = softwareName === 'apache-kafka-java' ? JAVA : OTHERS;
   return { maxWaitMs, minIntervalMs: Math.max(minIntervalMs, intervalMs) };
-}
-
-/** The heartbeat interval that an operator has set for the group or the broker, in ms. Undefined if both have the default. */
-export function chosenIntervalMs(
-  { config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>,
-  groupId: string,
-  type: 'consumer' | 'share',
-): number | undefined {
-  const ofGroup = metadata.image.groupConfigs(groupId).get(`${type}.heartbeat.interval.ms`);
-  if (ofGroup !== undefined) return Number(ofGroup);
-  const name = `group.${type}.heartbeat.interval.ms` as const;
-  return config.isSet(name) ? config.get(name) : undefined;
 }
 
 export function heartbeatAnswer(

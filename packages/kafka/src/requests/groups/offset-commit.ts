@@ -1,7 +1,7 @@
 // OffsetCommit. Topics are identified by ID from version 10 on, before by name. Only versions up to 4 have a retention time (KIP-211).
 
 import { requests } from '@tidemark/api';
-import { errorTable, TidemarkError } from '@tidemark/core';
+import { errorTable } from '@tidemark/core';
 import { errorDetail, type CommitOffsetsResponse } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
@@ -56,22 +56,16 @@ function errorIn({ error = null }: CommitOffsetsResponse, version: number) {
 
 export const offsetCommitHandler = serve(offsetCommit, {
   async handle(
-    { run, version, context, caller },
+    { run, version },
     { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, retentionTimeMs, topics },
   ) {
-    // These versions cannot report STALE_MEMBER_EPOCH.
-    const isTooOld = version < 9 && context.groups.hasEpoch(groupId, memberId);
-    if (isTooOld && context.authorizer.allows(caller, 'read', 'group', groupId)) {
-      throw new TidemarkError(
-        'UNSUPPORTED_VERSION',
-        `members with the new group protocol need OffsetCommit 9, not ${version}`,
-      );
-    }
     const response = await run(requests.commitOffsets, {
       groupId,
       generationId: generationIdOrMemberEpoch,
       memberId,
       groupInstanceId: groupInstanceId ?? '',
+      // These versions cannot report STALE_MEMBER_EPOCH.
+      isClassicOnly: version < 9,
       ...(retentionTimeMs === DEFAULT_RETENTION ? {} : { retentionMs: retentionTimeMs }),
       offsets: topics.flatMap(({ name, topicId, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({

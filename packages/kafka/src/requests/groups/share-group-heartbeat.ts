@@ -1,10 +1,10 @@
 // ShareGroupHeartbeat (KIP-932).
 
-import { requests } from '@tidemark/api';
+import { requests, configuredHeartbeatMs } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
-import { chosenIntervalMs, heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
+import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 import { api } from '../../wire/api.ts';
 import { array, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
 
@@ -37,7 +37,7 @@ export const shareGroupHeartbeatHandler = serve(shareGroupHeartbeat, {
   async handle({ run, caller, context, software }, request) {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request;
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
-    const patience = patienceOf(software.name, chosenIntervalMs(context, groupId, 'share'));
+    const patience = patienceOf(software.name, configuredHeartbeatMs(context, groupId, 'share'));
     const response = await run(requests.shareGroupHeartbeat, {
       groupId,
       memberId,

@@ -1,6 +1,6 @@
 // Acknowledgements of share group members, which ShareFetch and ShareAcknowledge have in common.
 
-import { requests } from '@tidemark/api';
+import { requests, mayJoinGroup } from '@tidemark/api';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type {
   ShareAcknowledgeAnswer,
@@ -84,7 +84,7 @@ export async function memberOf(
     throw new TidemarkError('INVALID_REQUEST', 'the request needs a group ID and a member ID');
   }
   const member = { groupId, memberId };
-  if (!call.context.authorizer.allows(call.caller, 'read', 'group', groupId)) await checkMember(call, member);
+  if (!mayJoinGroup(call.context, call.caller, groupId)) await checkMember(call, member);
   return member;
 }
 

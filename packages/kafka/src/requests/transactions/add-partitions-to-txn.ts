@@ -1,15 +1,6 @@
 // AddPartitionsToTxn. Clients use versions up to 3. Versions 4 and later name several transactions; in Kafka, only brokers send them.
 
-import { requests, type BrokerContext, type RequestDefinition } from '@tidemark/api';
-import {
-  errorTable,
-  type Failure,
-  type PartitionIndex,
-  type ProducerEpoch,
-  type ProducerId,
-} from '@tidemark/core';
-import { failureDetail, type WireError } from '@tidemark/messages';
-import type { TransactionalId } from '@tidemark/transaction';
+import { requests, type AddedPartitions } from '@tidemark/api';
 import { errorCode, serve } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
@@ -63,19 +54,12 @@ export const addPartitionsToTxn = api({
 });
 
 type Request = RequestOf<typeof addPartitionsToTxn>;
-type Transaction = Request['transactions'][number];
 type Topics = Request['v3AndBelowTopics'];
-
-interface Results {
-  /** Applies to all partitions. */
-  readonly error?: Partial<WireError> | null;
-  readonly results?: readonly { readonly error?: Partial<WireError> | null }[];
-}
 
 const partitionsOf = (topics: Topics) =>
   topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
 
-function topicResults(topics: Topics, { error, results = [] }: Results, version: number) {
+function topicResults(topics: Topics, { error, results = [] }: AddedPartitions, version: number) {
   let next = 0;
   return topics.map(({ name, partitions }) => ({
     name,
@@ -86,53 +70,15 @@ function topicResults(topics: Topics, { error, results = [] }: Results, version:
   }));
 }
 
-type ByTransaction = { readonly transactions: readonly Results[] };
-
-const addAsBroker: RequestDefinition<BrokerContext, Pick<Request, 'transactions'>, ByTransaction> = {
-  name: 'AddPartitionsToTxn',
-  allow: { kind: 'cluster', operation: 'cluster-action' },
-  handle: async (context, { transactions }) => ({
-    transactions: await Promise.all(transactions.map((each) => resultsOf(context, each))),
-  }),
-};
-
-async function resultsOf({ transactions, metadata }: BrokerContext, request: Transaction): Promise<Results> {
-  const partitions = partitionsOf(request.topics).map(({ topic, partition }) => ({
-    topic,
-    partition: partition as PartitionIndex,
-  }));
-  // The coordinator could never write the marker for a partition that does not exist.
-  const exist = partitions.map(
-    ({ topic, partition }) => metadata.image.topicByName(topic)?.partitions[partition] !== undefined,
-  );
-  if (exist.includes(false)) {
-    return {
-      results: exist.map((exists) => ({
-        error: exists ? errorTable.OPERATION_NOT_ATTEMPTED : errorTable.UNKNOWN_TOPIC_OR_PARTITION,
-      })),
-    };
-  }
-  const producer = {
-    transactionalId: request.transactionalId as TransactionalId,
-    producerId: request.producerId as ProducerId,
-    producerEpoch: request.producerEpoch as ProducerEpoch,
-  };
-  const errorOf = (answer: { readonly ok: true } | Failure) => (answer.ok ? null : failureDetail(answer));
-  if (!request.verifyOnly) {
-    const added = { type: 'addPartitions', ...producer, partitions, clientVersion: 2 } as const;
-    return { error: errorOf(await transactions.ask<'addPartitions'>(added).answer) };
-  }
-  const verified = partitions.map(async (partition) => {
-    const verify = { type: 'verifyPartitions', ...producer, partitions: [partition] } as const;
-    return { error: errorOf(await transactions.ask<'verifyPartitions'>(verify).answer) };
-  });
-  return { results: await Promise.all(verified) };
-}
-
 export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, {
   async handle({ run, version }, request) {
     if (version >= 4) {
-      const { transactions } = await run(addAsBroker, request);
+      const { transactions } = await run(requests.addPartitionsAsBroker, {
+        transactions: request.transactions.map((each) => ({
+          ...each,
+          partitions: partitionsOf(each.topics),
+        })),
+      });
       return {
         resultsByTransaction: request.transactions.map(({ transactionalId, topics }, at) => ({
           transactionalId,

@@ -1,0 +1,63 @@
+// AddPartitionsToTxn from version 4 on, only in Kafka's protocol: adds or verifies the partitions of several transactions (KIP-890). In Kafka,
+// only brokers send it.
+
+import { errorTable, type Failure, type PartitionIndex } from '@tidemark/core';
+import { failureDetail, type WireError } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node.ts';
+import { defineRequest } from '../../request.ts';
+import { producerOf } from './transaction-requests.ts';
+
+interface Transaction {
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly verifyOnly: boolean;
+  readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
+}
+
+export interface AddedPartitions {
+  /** Applies to all partitions. */
+  readonly error?: Partial<WireError> | null;
+  readonly results?: readonly { readonly error?: Partial<WireError> | null }[];
+}
+
+export const addPartitionsAsBroker = defineRequest({
+  name: 'AddPartitionsToTxn',
+  allow: onCluster('cluster-action'),
+  async handle(context: BrokerContext, { transactions }: { readonly transactions: readonly Transaction[] }) {
+    return { transactions: await Promise.all(transactions.map((each) => resultsOf(context, each))) };
+  },
+});
+
+async function resultsOf(
+  { transactions, metadata }: BrokerContext,
+  request: Transaction,
+): Promise<AddedPartitions> {
+  const partitions = request.partitions.map(({ topic, partition }) => ({
+    topic,
+    partition: partition as PartitionIndex,
+  }));
+  // The coordinator could never write the marker for a partition that does not exist.
+  const exist = partitions.map(
+    ({ topic, partition }) => metadata.image.topicByName(topic)?.partitions[partition] !== undefined,
+  );
+  if (exist.includes(false)) {
+    return {
+      results: exist.map((exists) => ({
+        error: exists ? errorTable.OPERATION_NOT_ATTEMPTED : errorTable.UNKNOWN_TOPIC_OR_PARTITION,
+      })),
+    };
+  }
+  const producer = producerOf(request);
+  const errorOf = (answer: { readonly ok: true } | Failure) => (answer.ok ? null : failureDetail(answer));
+  if (!request.verifyOnly) {
+    const added = { type: 'addPartitions', ...producer, partitions, clientVersion: 2 } as const;
+    return { error: errorOf(await transactions.ask<'addPartitions'>(added).answer) };
+  }
+  const verified = partitions.map(async (partition) => {
+    const verify = { type: 'verifyPartitions', ...producer, partitions: [partition] } as const;
+    return { error: errorOf(await transactions.ask<'verifyPartitions'>(verify).answer) };
+  });
+  return { results: await Promise.all(verified) };
+}
