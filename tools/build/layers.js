@@ -29,7 +29,7 @@ export const layers = {
   queue: { kind: 'pure', imports: ['core', 'codec'], libraries: [] },
   schedule: { kind: 'pure', imports: ['core', 'config', 'codec', 'record'], libraries: ['croner'] },
   async: { kind: 'ports', imports: ['core'], libraries: [] },
-  log: { kind: 'ports', imports: ['core', 'config', 'record'], libraries: [] },
+  log: { kind: 'ports', imports: ['core', 'config', 'record', 'async'], libraries: [] },
   quorum: {
     kind: 'ports',
     imports: ['core', 'config', 'codec', 'record', 'raft', 'controller', 'async', 'log'],
@@ -111,6 +111,7 @@ export const layers = {
       'transaction',
       'queue',
       'schedule',
+      'async',
       'quorum',
       'replica',
       'coordinators',
@@ -126,7 +127,7 @@ export const layers = {
   },
   kafka: {
     kind: 'edge',
-    imports: ['core', 'record', 'messages', 'controller', 'transaction', 'api', 'net'],
+    imports: ['core', 'record', 'messages', 'controller', 'transaction', 'async', 'api', 'net'],
     libraries: [],
   },
   client: {
@@ -145,7 +146,7 @@ export const layers = {
     ],
     libraries: ['@opentelemetry/api'],
   },
-  gateway: { kind: 'edge', imports: ['core', 'messages', 'api', 'client'], libraries: [] },
+  gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
   broker: {
     kind: 'edge',
     imports: [
@@ -156,6 +157,7 @@ export const layers = {
       'messages',
       'controller',
       'group',
+      'async',
       'log',
       'quorum',
       'replica',

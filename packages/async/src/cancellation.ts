@@ -21,18 +21,36 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignalLike): 
   });
 }
 
+/** Settles like `work`, or resolves with the result of `onTimeout` after `timeoutMs`. The timer is set before `work` is called. */
+export async function withTimeout<T, U>(
+  clock: Clock,
+  timeoutMs: number,
+  work: () => T | Promise<T>,
+  onTimeout: () => U,
+): Promise<T | U> {
+  let timer: Timer | undefined;
+  const timeout = new Promise<U>((resolve) => {
+    timer = clock.setTimer(timeoutMs, () => resolve(onTimeout()));
+  });
+  try {
+    return await Promise.race([work(), timeout]);
+  } finally {
+    timer?.cancel();
+  }
+}
+
 /** Resolves when all promises are settled, or after `timeoutMs`. */
 export async function settledWithin(
   clock: Clock,
   promises: Iterable<Promise<unknown>>,
   timeoutMs: number,
 ): Promise<void> {
-  let timer: Timer | undefined;
-  const over = new Promise<void>((resolve) => {
-    timer = clock.setTimer(timeoutMs, resolve);
-  });
-  await Promise.race([Promise.allSettled(promises), over]);
-  timer?.cancel();
+  await withTimeout(
+    clock,
+    timeoutMs,
+    () => Promise.allSettled(promises),
+    () => undefined,
+  );
 }
 
 /** Resolves when all promises are settled, or on abort. */

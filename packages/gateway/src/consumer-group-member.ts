@@ -1,8 +1,9 @@
 // A member of a consumer group for a client. Before the group moves a partition to another member, it waits for the acknowledgements of the
 // records that the client has.
 
+import { withTimeout } from '@tidemark/async';
 import { Consumer, CommitFailed, type ConsumerRecord, type TopicPartition } from '@tidemark/client';
-import { DeadlineTimer, partitionName, TidemarkError, type Timer } from '@tidemark/core';
+import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
 import { DeliveredRecords, type Finished } from './delivered-records.ts';
 import { deliver, LEAVE_TIMEOUT_MS, notHeld, type GroupMember, type MemberOptions } from './group-member.ts';
@@ -117,12 +118,12 @@ export class ConsumerGroupMember implements GroupMember {
 
   /** Resolves when all finished records are committed, or after a timeout. */
   async #committed(): Promise<void> {
-    let timer: Timer | undefined;
-    const timeout = new Promise<void>((resolve) => {
-      timer = this.#options.connection.clock.setTimer(LEAVE_TIMEOUT_MS, resolve);
-    });
-    await Promise.race([this.#committing, timeout]);
-    timer?.cancel();
+    await withTimeout(
+      this.#options.connection.clock,
+      LEAVE_TIMEOUT_MS,
+      () => this.#committing,
+      () => undefined,
+    );
   }
 
   async #revoked(partitions: readonly TopicPartition[]): Promise<void> {

@@ -2,6 +2,7 @@
 // budget of the tail caches, disk state). Contract: the folder counts as cleanly closed only if `close` succeeds. The broker calls
 // `checkpoint`, `saveHighWatermarks` and `runRetention` periodically. The only timers here are for delayed file removals.
 
+import { Semaphore } from '@tidemark/async';
 import {
   type BrokerEpoch,
   type BufferPool,
@@ -17,21 +18,20 @@ import {
   type Timer,
   type TopicId,
 } from '@tidemark/core';
-import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './recovery/clean-shutdown.ts';
 import type { CleanablePart } from './compaction/cleanable-part.ts';
 import type { CleaningReport } from './compaction/log-compaction.ts';
 import { DescriptorCache } from './disk/descriptor-cache.ts';
+import { diskFailure, storageError } from './disk/disk-failure.ts';
 import { FolderCheckpoints } from './disk/folder-checkpoints.ts';
+import { writeFully } from './disk/write-fully.ts';
 import { FolderContext, type FolderEvents, type FolderSettings } from './folder-context.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
-import { diskFailure, storageError } from './disk/disk-failure.ts';
-import { PartitionLog } from './partition-log.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
+import { PartitionLog } from './partition-log.ts';
 import { parsePartitionName } from './partition-name.ts';
-import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
+import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './recovery/clean-shutdown.ts';
 import { recoverLog } from './recovery/recovery.ts';
-import { Semaphore } from './semaphore.ts';
-import { writeFully } from './disk/write-fully.ts';
+import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 
 const ROOM_PROBE = 'room-probe';
 const ROOM_PROBE_BYTES = 1024 * 1024;

@@ -2,6 +2,7 @@
 // call order. `logStartOffset <= flushedOffset <= logEndOffset <= nextOffset`. Readers see all written data, but the acknowledgeable end
 // depends on `flush.policy`. All other operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
+import { Mutex } from '@tidemark/async';
 import { NO_LIMIT } from '@tidemark/config';
 import {
   DiskError,
@@ -28,7 +29,6 @@ import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-c
 import { closedLog, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
 import type { LogDamage, LogState } from './log-state.ts';
-import { Mutex } from './mutex.ts';
 import { LogProducers } from './producer/log-producers.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
 import { readProducerSnapshot } from './producer/producer-snapshot.ts';

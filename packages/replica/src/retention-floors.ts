@@ -3,6 +3,7 @@
 // Contract: the floor applies on every replica, because each can become the leader. Nothing is stored. A holder that does not know what it
 // needs, after a restart or on a follower, holds everything that it may need. Followers then get the exact floor from their leader.
 
+import { sleep } from '@tidemark/async';
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -134,7 +135,7 @@ export class RetentionFloors {
       const floor = this.of(partition, 'deleteRecords');
       if (floor === undefined || floor.offset >= endOffset) return undefined;
       if (!partition.isLeader || clock.monotonicMs() >= endMs) return floor;
-      await new Promise<void>((resolve) => void clock.setTimer(POLL_MS, resolve));
+      await sleep(clock, POLL_MS);
     }
   }
 

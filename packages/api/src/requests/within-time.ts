@@ -1,5 +1,6 @@
 // Limits the time until a response. The pending work is not cancelled: a change can still be committed after the timeout.
 
+import { withTimeout } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 
 /** Used when `timeout_ms` is 0. */
@@ -9,19 +10,6 @@ export function timeoutOf({ timeoutMs }: { readonly timeoutMs: number }): number
   return timeoutMs > 0 ? timeoutMs : DEFAULT_TIMEOUT_MS;
 }
 
-export async function withinTime<T>(
-  clock: Clock,
-  timeoutMs: number,
-  work: () => Promise<T>,
-): Promise<T | 'late'> {
-  let expire: () => void = () => undefined;
-  const late = new Promise<'late'>((resolve) => {
-    expire = () => resolve('late');
-  });
-  const timer = clock.setTimer(timeoutOf({ timeoutMs }), expire);
-  try {
-    return await Promise.race([work(), late]);
-  } finally {
-    timer.cancel();
-  }
+export function withinTime<T>(clock: Clock, timeoutMs: number, work: () => Promise<T>): Promise<T | 'late'> {
+  return withTimeout(clock, timeoutOf({ timeoutMs }), work, () => 'late' as const);
 }

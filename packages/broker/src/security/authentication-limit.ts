@@ -2,6 +2,7 @@
 // address and user is blocked for the rest of that minute. The address alone would not work: many clients can share one address, and a
 // single client with an old password would lock out the others.
 
+import { sleep } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 
 const WINDOW_MS = 60_000;
@@ -55,7 +56,7 @@ export class AuthenticationLimit {
     this.#windows.delete(key);
     this.#windows.set(key, window);
     if (this.#windows.size > MAX_WINDOWS) this.#windows.delete(this.#windows.keys().next().value!);
-    return new Promise((resolve) => void this.#clock.setTimer(this.#delayMs, resolve));
+    return sleep(this.#clock, this.#delayMs);
   }
 
   /** Returns the current window. Undefined if it has expired or the user's credentials have changed. */

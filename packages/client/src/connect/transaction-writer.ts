@@ -1,6 +1,6 @@
 // Commits buffered transactions, one after the other. Its transactional ID is random: the group's generation fences the offsets of a process that
 // has lost its partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
-import { retryOnThrow } from '@tidemark/async';
+import { Mutex, retryOnThrow } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
@@ -37,7 +37,7 @@ export class TransactionWriter {
   readonly #idPrefix: string;
   readonly #stalled: StalledWrites;
   #producer: Producer | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #isClosed = false;
 
   constructor(options: ClientOptions, idPrefix: string, stalled: StalledWrites) {
@@ -48,7 +48,7 @@ export class TransactionWriter {
 
   /** Rejects like `Producer.transaction`. The next commit works after any error. */
   commit(writes: readonly Write[], consumed?: ConsumedOffsets): Promise<void> {
-    const committed = this.#last.then(async () => {
+    return this.#mutex.run(async () => {
       try {
         await this.#commitWithRetries(writes, consumed);
       } catch (error) {
@@ -56,8 +56,6 @@ export class TransactionWriter {
         await this.#commitWithRetries(writes, consumed);
       }
     });
-    this.#last = committed.catch(() => undefined);
-    return committed;
   }
 
   async close(timeoutMs: number): Promise<void> {

@@ -1,6 +1,6 @@
 // Delivers records to the application through `poll`, iterators and `run`. A read ends when records arrive, on timeout, on abort or when
 // the consumer closes. Each read reports to the group that the previous records are processed. `run` excludes all other reads.
-import { abortReason } from '@tidemark/async';
+import { abortReason, withTimeout } from '@tidemark/async';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
@@ -57,13 +57,14 @@ export class ApplicationReads<K, V> {
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     this.news();
-    if (this.#run === undefined) return;
-    let timer: Timer | undefined;
-    const over = new Promise<void>((resolve) => {
-      timer = this.#options.clock.setTimer(timeoutMs, resolve);
-    });
-    await Promise.race([this.#run.stop(), over]);
-    timer?.cancel();
+    const run = this.#run;
+    if (run === undefined) return;
+    await withTimeout(
+      this.#options.clock,
+      timeoutMs,
+      () => run.stop(),
+      () => undefined,
+    );
   }
 
   async poll(options: PollOptions): Promise<ConsumerRecord<K, V>[]> {

@@ -1,8 +1,9 @@
 // Producer: writes records in batches with the guarantees of `acks` and `enable.idempotence`. Preserves the call order within each
 // partition, even after failures (without idempotence: only with one request in flight). Each accepted record completes exactly once,
 // with a receipt or an error.
+import { withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
+import type { Clock } from '@tidemark/core';
 import { nodeCodecs } from '@tidemark/compression';
 import { requestedDelivery, type Codecs, type RecordHeader } from '@tidemark/record';
 import { UnsentRecords } from './close-report.ts';
@@ -474,17 +475,13 @@ export class Producer<K = Bytes, V = Bytes> {
 
   async #close(timeoutMs: number | undefined): Promise<CloseReport> {
     const { metadata, connections } = this.#wiring;
-    let timer: Timer | undefined;
-    const timeout = new Promise<void>((resolve) => {
-      if (timeoutMs !== undefined) timer = this.#clock.setTimer(timeoutMs, resolve);
-    });
     const finished = async (): Promise<void> => {
       await this.#transactions?.finish();
       await this.flush();
       await this.#sender.finish();
     };
-    await Promise.race([finished(), timeout]);
-    timer?.cancel();
+    if (timeoutMs === undefined) await finished();
+    else await withTimeout(this.#clock, timeoutMs, finished, () => undefined);
     const report = this.#failRest();
     this.#undelivered.close();
     const ended = this.#transactions?.close();

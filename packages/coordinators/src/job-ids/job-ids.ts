@@ -6,7 +6,7 @@
 //
 // Contract: partitions whose IDs are not used cost nothing.
 
-import { Backoff, retry, Sleeper } from '@tidemark/async';
+import { Backoff, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
 import { levelTooLow } from '@tidemark/controller';
 import {
@@ -373,10 +373,12 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   }
 
   #within<T>(timeoutMs: number, work: Promise<T>): Promise<T | Failure> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.setTimer(timeoutMs, () => resolve(TOO_LATE));
-      work.finally(() => timer.cancel()).then(resolve, reject);
-    });
+    return withTimeout(
+      this.#options.clock,
+      timeoutMs,
+      () => work,
+      () => TOO_LATE,
+    );
   }
 }
 

@@ -3,6 +3,7 @@
 //
 // Contract: each part of the log is read once, and its count is kept. A later call reads only the part in which its range begins, and new records.
 
+import { Mutex } from '@tidemark/async';
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
 import { batchRecordCount, RecordCursor, type Codecs } from '@tidemark/record';
 import { type Partition, Pace } from '@tidemark/replica';
@@ -40,7 +41,7 @@ export class BacklogCounter {
   /** Without gaps. */
   #chunks: Chunk[] = [];
   #isCommitted = false;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(partition: Partition, { clock, codecs }: { readonly clock: Clock; readonly codecs: Codecs }) {
     this.#partition = partition;
@@ -49,9 +50,7 @@ export class BacklogCounter {
   }
 
   count(range: BacklogRange): Promise<BacklogCount | Failure> {
-    const result = this.#turn.then(() => this.#count(range));
-    this.#turn = result.catch(() => undefined);
-    return result;
+    return this.#mutex.run(() => this.#count(range));
   }
 
   async #count({ isCommitted, from, to, deadlineMs }: BacklogRange): Promise<BacklogCount | Failure> {

@@ -3,7 +3,7 @@
 // Contract: a dead letter is closed once. Requests take turns, and each reads all earlier closures before it appends its own. A resend is decided by its
 // closure. Its copies are then written until they are stored, also by a later leader.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { Mutex, retry, Sleeper } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -116,7 +116,7 @@ export class DeadLetterIndex {
   readonly #resends = new Map<number, boolean>();
   /** Producers that this broker has acquired, by their IDs. */
   readonly #acquired = new Map<number, ResendProducer>();
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(partition: Partition, groupId: string, options: DeadLetterIndexOptions) {
     this.#partition = partition;
@@ -133,7 +133,7 @@ export class DeadLetterIndex {
   /** Only a count can be an upper bound. A list fails with the retriable OFFSET_NOT_AVAILABLE until the log is read. */
   async list(query: DeadLetterQuery): Promise<DeadLetterPage | Failure> {
     const { topic, fromOffset, maxCount, withContent, deadlineMs } = query;
-    const page = await this.#inTurn(async (): Promise<DeadLetterPage | Failure> => {
+    const page = await this.#mutex.run(async (): Promise<DeadLetterPage | Failure> => {
       const unread = await this.#catchUp(this.#partition.highWatermark, deadlineMs);
       if (isFailure(unread)) return unread;
       if (unread > 0 && maxCount > 0) return this.#loading;
@@ -160,7 +160,7 @@ export class DeadLetterIndex {
   /** Ignores dead letters that are not open. After a retriable error, the same request also returns what it has closed before. */
   async close(request: CloseRequest): Promise<ClosedDeadLetters | Failure> {
     const deadlineMs = (): number => this.#options.clock.monotonicMs() + TIMEOUT_MS;
-    const result = await this.#inTurn(() => this.#close(request, deadlineMs()));
+    const result = await this.#mutex.run(() => this.#close(request, deadlineMs()));
     if (isFailure(result)) return result;
     const isStored = (): boolean =>
       [...this.#scan.pending].every(
@@ -175,7 +175,7 @@ export class DeadLetterIndex {
   async resume(): Promise<void> {
     const { clock } = this.#options;
     await retry(this.#sleeper, RETRY, () =>
-      this.#inTurn(() => this.#readAll(clock.monotonicMs() + RESUME_MS)),
+      this.#mutex.run(() => this.#readAll(clock.monotonicMs() + RESUME_MS)),
     );
   }
 
@@ -365,12 +365,6 @@ export class DeadLetterIndex {
       await this.#sleeper.sleep(POLL_MS);
     }
     return undefined;
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => undefined);
-    return result;
   }
 
   get #ended(): Failure | undefined {

@@ -2,6 +2,7 @@
 //
 // Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that cannot be counted is left out.
 
+import { withTimeout } from '@tidemark/async';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type BrokerId, type Clock, type PartitionIndex } from '@tidemark/core';
@@ -58,10 +59,12 @@ export class JobMetrics {
     const counting = (this.#counting ??= this.#count()
       .catch(onFatal)
       .finally(() => (this.#counting = undefined)));
-    await new Promise<void>((resolve) => {
-      const timer = clock.setTimer(WAIT_MS, resolve);
-      void counting.finally(() => timer.cancel()).then(resolve);
-    });
+    await withTimeout(
+      clock,
+      WAIT_MS,
+      () => counting,
+      () => undefined,
+    );
     return this.#latest;
   }
 

@@ -3,6 +3,7 @@
 // Contract: yields to other work after a limited number of records. The records of a batch that cannot be decoded are delivered, so that the
 // consumer reports the error.
 
+import { sleep } from '@tidemark/async';
 import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
@@ -49,7 +50,7 @@ export class RecordInspector {
         const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
         // A compressed read can have more records than the limits of the partition allow.
         if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
-        await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+        await sleep(clock, 0);
         left = RECORDS_PER_STEP;
       }
       if (cursor.failure !== undefined) {
@@ -81,7 +82,7 @@ export class RecordInspector {
       }
       if (cursor.failure !== undefined) for (const offset of wanted) missing.delete(offset);
     }
-    await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    await sleep(clock, 0);
     const [absent] = missing;
     if (absent === undefined) return undefined;
     const why = 'compaction has removed it, or it is a transaction marker or part of an aborted transaction';

@@ -4,6 +4,7 @@
 // Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only for the first request, and when
 // that bound reaches the limit. If the coordinator is unavailable, records are accepted up to the limit, and wait in the log.
 
+import { withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
 import { failure, isFailure, partitionName, type Failure, type Clock } from '@tidemark/core';
 import type { ValidatedBatch, Codecs } from '@tidemark/record';
@@ -134,11 +135,9 @@ export class ScheduleAdmission {
     const forwarded = this.#forwarded;
     const destination = { topicId: this.#partition.topicId, partition: this.#partition.index };
     const request = schedules.ask('accept', { destination, sentAtMs: clock.wallMs(), records: [] });
-    const response = await new Promise<Awaited<typeof request>>((resolve, reject) => {
-      const message = `the coordinator has not responded within ${COUNT_TIMEOUT_MS} ms`;
-      const timer = clock.setTimer(COUNT_TIMEOUT_MS, () => resolve(failure('REQUEST_TIMED_OUT', message)));
-      request.finally(() => timer.cancel()).then(resolve, reject);
-    });
+    const timedOut = (): Failure =>
+      failure('REQUEST_TIMED_OUT', `the coordinator has not responded within ${COUNT_TIMEOUT_MS} ms`);
+    const response = await withTimeout(clock, COUNT_TIMEOUT_MS, () => request, timedOut);
     if (isFailure(response)) {
       this.#error = response;
       this.#counted ??= { waiting: 0, forwarded: 0 };

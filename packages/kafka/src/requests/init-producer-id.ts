@@ -1,6 +1,7 @@
 // InitProducerId, for idempotent and transactional producers.
 
 import { requests } from '@tidemark/api';
+import { sleep } from '@tidemark/async';
 import { errorTable } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { errorCode, serve } from '../server/handler.ts';
@@ -67,7 +68,7 @@ export const initProducerIdHandler = serve(initProducerId, {
       retry < LOADING_RETRIES && response.error?.code === COORDINATOR_LOAD_IN_PROGRESS.code;
       retry++
     ) {
-      await new Promise<void>((resolve) => void context.clock.setTimer(LOADING_PAUSE_MS, resolve));
+      await sleep(context.clock, LOADING_PAUSE_MS);
       response = await run(requests.initProducerId, asked);
     }
     const errorCodeOf = codeOf(transactionalId, response.error, version);

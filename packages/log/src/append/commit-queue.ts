@@ -2,10 +2,10 @@
 // Contract: the admission of appends bounds the size. Each group stores the log state before it, so that a failed write can revert this
 // group and all later ones.
 
+import { deferred, type Deferred } from '@tidemark/async';
 import { releaseBytes, retainBytes, unpoolBytes } from '@tidemark/core';
 import type { EpochEntry } from '../disk/checkpoint-file.ts';
 import type { LogState } from '../log-state.ts';
-import { deferred, type Deferred } from '../mutex.ts';
 import type { Segment, SegmentMark } from '../segment/segment.ts';
 
 /** Consecutive parts for one segment. */

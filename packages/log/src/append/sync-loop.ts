@@ -2,10 +2,10 @@
 // entries are synced before the offsets after them count as flushed. No sync runs during a truncation, because it would report the old log
 // end as flushed. After a failed sync the folder is offline and its files are never synced again (Rebello et al., ATC'20).
 
+import { deferred, type Deferred } from '@tidemark/async';
 import { invariant, TidemarkError } from '@tidemark/core';
 import { isOffline, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { deferred, type Deferred } from '../mutex.ts';
 
 interface Waiter {
   readonly offset: number;

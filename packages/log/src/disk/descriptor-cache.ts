@@ -2,6 +2,7 @@
 // Contract: a file needs a descriptor only during an operation, and the least recently used one is closed to make room. Operations wait while
 // the process has no descriptors left: they never fail with EMFILE.
 
+import { Semaphore, sleep } from '@tidemark/async';
 import {
   DiskError,
   invariant,
@@ -12,7 +13,6 @@ import {
   type DiskFile,
   type FileStat,
 } from '@tidemark/core';
-import { Semaphore } from '../semaphore.ts';
 import { CachedFile, type Descriptors } from './cached-file.ts';
 
 export interface DescriptorCacheOptions {
@@ -192,7 +192,7 @@ export class DescriptorCache implements Disk {
       this.#reportedMs = nowMs;
       this.#options.onExhausted(cause);
     }
-    return new Promise((resolve) => this.#clock.setTimer(EXHAUSTED_BACKOFF_MS, resolve));
+    return sleep(this.#clock, EXHAUSTED_BACKOFF_MS);
   }
 
   /** Returns the paths under which the file is found. */

@@ -2,6 +2,7 @@
 // first dirty offsets, and in the same format the topic IDs of its partitions. Contract: files are replaced atomically. Concurrent saves are
 // combined, and each covers everything set before it was requested. Entries of partitions that are not open are kept.
 
+import { Mutex } from '@tidemark/async';
 import type { Disk, TopicId } from '@tidemark/core';
 import { readWholeFile, replaceFile } from './atomic-file.ts';
 import {
@@ -10,7 +11,6 @@ import {
   readNumber,
   readTopicId,
 } from './checkpoint-file.ts';
-import { Mutex } from '../mutex.ts';
 
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
 

@@ -2,11 +2,11 @@
 // guarantees that a crash leaves either the old or the new log. First withdraw the manifest and lower the recovery point, then remove files from newest to
 // oldest, then sync the truncated file and the directory. Appends are allowed only after that.
 
+import { deferred } from '@tidemark/async';
 import { DiskError, invariant } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { deferred } from '../mutex.ts';
 import { rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
 import { removeSnapshots } from '../producer/snapshot-files.ts';

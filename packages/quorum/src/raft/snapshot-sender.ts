@@ -1,6 +1,7 @@
 // Reads snapshot pieces for replicas that need them. Each receiver has one snapshot with a consistent store iterator. The last piece is
 // kept in case it is lost and requested again.
 
+import { Mutex } from '@tidemark/async';
 import type { Clock, KeyValueIterator, Offset, Timer } from '@tidemark/core';
 import { saysDiskFull } from '@tidemark/log';
 import {
@@ -39,7 +40,7 @@ export class SnapshotSender {
   /**
    * Serializes reads: an iterator supports one operation at a time, and a receiver may request again before its previous read has finished.
    */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   /** Set while a snapshot is open. An open iterator prevents the store from freeing overwritten data. */
   #idleTimer: Timer | undefined;
 
@@ -49,12 +50,12 @@ export class SnapshotSender {
 
   /** Resolves with undefined if the snapshot or piece is no longer available. The receiver must then start over. */
   read(read: SnapshotRead): Promise<SnapshotPiece | undefined> {
-    return this.#inTurn(() => this.#read(read, this.#options.clock.monotonicMs()));
+    return this.#mutex.run(() => this.#read(read, this.#options.clock.monotonicMs()));
   }
 
   /** Closes all snapshots. Called when this node stops leading or leaves the quorum. */
   stop(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       this.#idleTimer?.cancel();
       this.#idleTimer = undefined;
       const all = [...this.#sending.values()];
@@ -115,18 +116,11 @@ export class SnapshotSender {
     return undefined;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work, work);
-    // The caller gets the error from `done`.
-    this.#turn = done.catch(() => undefined);
-    return done;
-  }
-
   #lookForIdle(): void {
     const { clock, onFatal } = this.#options;
     this.#idleTimer ??= clock.setTimer(IDLE_MS, () => {
       this.#idleTimer = undefined;
-      this.#inTurn(() => this.#forgetIdle(clock.monotonicMs())).catch(onFatal);
+      this.#mutex.run(() => this.#forgetIdle(clock.monotonicMs())).catch(onFatal);
     });
   }
 

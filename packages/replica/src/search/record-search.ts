@@ -4,7 +4,7 @@
 // continues at `nextOffset`. Search indexes change only how much is read. The caller gives `foundBytes` back to the budget when the response
 // was sent.
 
-import type { ByteBudget } from '@tidemark/async';
+import { type ByteBudget, Mutex } from '@tidemark/async';
 import {
   failure,
   isFailure,
@@ -56,7 +56,7 @@ const RECORDS_PER_STEP = 5_000;
 export class RecordSearch {
   readonly #options: RecordSearchOptions;
   readonly #indexing: SearchIndexing;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(options: RecordSearchOptions) {
     this.#options = options;
@@ -79,9 +79,7 @@ export class RecordSearch {
       maxRecords: request.maxRecords,
       maxBytes: MAX_FOUND_BYTES,
     });
-    const found = this.#turn.then(() => this.#found(request, page));
-    this.#turn = found.catch(() => undefined);
-    return found;
+    return this.#mutex.run(() => this.#found(request, page));
   }
 
   async #found(request: RecordSearchRequest, page: SearchPage): Promise<SearchPage | Failure> {

@@ -1,6 +1,7 @@
 // OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10 on, before by name.
 
 import { checkDuplicates, requests } from '@tidemark/api';
+import { sleep } from '@tidemark/async';
 import { errorTable } from '@tidemark/core';
 import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
 import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
@@ -220,7 +221,7 @@ export const offsetFetchHandler = serve(offsetFetch, {
       offsetsInTurn += 1 + offsets;
       if (offsetsInTurn < OFFSETS_PER_TURN) return;
       offsetsInTurn = 0;
-      await new Promise<void>((resolve) => call.context.clock.setTimer(0, resolve));
+      await sleep(call.context.clock, 0);
     };
     for (const group of groups) {
       const parts: GroupResponse[] = [];
