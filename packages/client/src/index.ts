@@ -59,7 +59,7 @@ export type {
 } from './transaction/prepared-transaction.ts';
 export type { CommitTransactionOptions, Transaction } from './transaction/transaction.ts';
 export type { GroupMetadata, OffsetSource } from './transaction/group-metadata.ts';
-export type { TransactionalProducer } from './transaction/transaction-manager.ts';
+export type { TransactionalProducer } from './producer/producer-identity.ts';
 export { partitionForKey, roundRobinPartitioner } from './producer/partitioner.ts';
 export type { Partitioner, PartitionerInput } from './producer/partitioner.ts';
 export type { ProducerInterceptor } from './producer/interceptors.ts';
@@ -101,7 +101,7 @@ export type { RequesterOptions, RequestOptions } from './request/requester.ts';
 export type { ReplyOptions } from './request/replies.ts';
 
 export { Admin } from './admin/admin.ts';
-export type { AdminOptions, ChangeOptions, TopicReadOptions } from './admin/admin.ts';
+export type { AdminOptions, ChangeOptions } from './admin/admin.ts';
 export type * from './admin/schedules.ts';
 export type { CancelJobOutcome, JobIdCalls, LocatedJob } from './admin/job-ids.ts';
 export type * from './admin/security.ts';

@@ -1,5 +1,14 @@
 // The types of settings. The compiler checks this file (`make verify`): an `@ts-expect-error` fails when its error disappears.
-import { Admin, Consumer, Producer, QueueConsumer, Requester } from '@tidemark/client';
+import {
+  Admin,
+  Consumer,
+  type ConsumerOptions,
+  Producer,
+  QueueConsumer,
+  type QueueConsumerOptions,
+  Requester,
+  type RequesterOptions,
+} from '@tidemark/client';
 import type {
   ConfigOptions,
   ConsumerConfigOptions,
@@ -7,6 +16,8 @@ import type {
   ProducerOptions,
 } from '@tidemark/client';
 import { expect } from 'chai';
+import type { ClientProperty } from '../src/settings/client-properties.ts';
+import type { MisplacedSettings } from '../src/settings/misplaced-settings.ts';
 
 const brokers = ['127.0.0.1:9290'];
 
@@ -100,5 +111,16 @@ describe('types of client settings', () => {
       expect(withProperty('transactionalId')).to.throw("use config: { 'transactional.id': ... }");
       expect(withProperty('groupID')).to.throw('unknown property "groupID"; did you mean groupId?');
     }
+  });
+});
+
+describe('the properties that clients accept', () => {
+  it('are exactly those of their option types', () => {
+    type Options = ConsumerOptions & ProducerOptions & QueueConsumerOptions & RequesterOptions;
+    type Declared = Exclude<keyof Options, keyof MisplacedSettings>;
+    type Same<A, B> = [A, B] extends [B, A] ? true : Exclude<A, B> | Exclude<B, A>;
+    // The compiler's error names the properties that only one side has.
+    const isSame: Same<Declared, ClientProperty> = true;
+    expect(isSame).to.equal(true);
   });
 });

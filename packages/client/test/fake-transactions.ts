@@ -10,7 +10,6 @@ import type {
   TxnOffsetCommitRequestOutput,
 } from '@tidemark/messages';
 import { batchProducerEpoch, batchProducerId, RecordCursor } from '@tidemark/record';
-import type { FakePartition } from './fake-cluster.ts';
 
 type Outcome = 'abort' | 'commit';
 
@@ -152,7 +151,7 @@ export class FakeTransactions {
   }
 
   /** The values that consumers with read_committed get. */
-  committed({ batches }: FakePartition): string[] {
+  committed({ batches }: { readonly batches: readonly Uint8Array[] }): string[] {
     const cursor = new RecordCursor({ codecs: nodeCodecs() });
     const values: string[] = [];
     for (const batch of batches) {

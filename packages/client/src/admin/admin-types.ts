@@ -250,3 +250,13 @@ export interface RecordsToRedeliver extends TopicPartition {
 export interface DeletedRecords extends TopicPartition {
   readonly logStartOffset: number;
 }
+
+export interface TopicReadOptions {
+  /**
+   * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may answer, also one that lags behind. With
+   * the offset from `describeCluster`, the answer includes every change that was acknowledged before.
+   */
+  readonly minMetadataOffset?: number | undefined;
+  /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */
+  readonly skipTopicCreation?: boolean | undefined;
+}

@@ -36,6 +36,7 @@ import type {
   RecordsToRedeliver,
   ReplicasDescription,
   TopicDescription,
+  TopicReadOptions,
   TopicReference,
 } from './admin-types.ts';
 import { AnyBroker } from './any-broker.ts';
@@ -90,16 +91,6 @@ import {
 export interface AdminOptions extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'default.api.timeout.ms': 10_000 }`. */
   readonly config?: AdminConfigOptions | undefined;
-}
-
-export interface TopicReadOptions {
-  /**
-   * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may answer, also one that lags behind. With
-   * the offset from `describeCluster`, the answer includes every change that was acknowledged before.
-   */
-  readonly minMetadataOffset?: number | undefined;
-  /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */
-  readonly skipTopicCreation?: boolean | undefined;
 }
 
 /** Pause before another broker is asked for more recent metadata. */

@@ -6,7 +6,7 @@ import type { ListDeadLettersResponseOutput } from '@tidemark/messages';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { Admin } from './admin.ts';
+import type { ConfigDescription, ConfigResourceRef } from './admin-types.ts';
 
 /** The dead letters of a group in one partition of its dead-letter topic. */
 export interface DeadLetterPartition extends TopicPartition {
@@ -35,6 +35,14 @@ export interface ClosedDeadLetters {
 
 export const MAX_LISTED = 1_000;
 
+/** The part of `Admin` that these calls use. */
+interface DeadLetterAdmin {
+  describeConfigs(
+    resources: readonly ConfigResourceRef[],
+    keys: readonly string[],
+  ): Promise<readonly ConfigDescription[]>;
+}
+
 /**
  * Lists, resends and discards the dead letters of share groups. See `Admin` for the errors of every call.
  *
@@ -44,17 +52,12 @@ export const MAX_LISTED = 1_000;
  * await admin.deadLetters.close(letters, 'resend', offsets);
  */
 export class DeadLetterCalls {
-  readonly #admin: Pick<Admin, 'describeConfigs'>;
+  readonly #admin: DeadLetterAdmin;
   readonly #calls: LeaderCalls;
   readonly #random: () => number;
   readonly #timeoutMs: number;
 
-  constructor(
-    admin: Pick<Admin, 'describeConfigs'>,
-    calls: LeaderCalls,
-    random: () => number,
-    timeoutMs: number,
-  ) {
+  constructor(admin: DeadLetterAdmin, calls: LeaderCalls, random: () => number, timeoutMs: number) {
     this.#admin = admin;
     this.#calls = calls;
     this.#random = random;

@@ -5,8 +5,11 @@ import { type Clock, failure, isFailure, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { Admin } from './admin.ts';
+import type { DeadLetterCalls } from './dead-letters.ts';
 import type { JobLocation, StoredJob } from './job-types.ts';
+import type { JobCalls } from './jobs.ts';
+import type { FoundRecords, RecordSearchOptions } from './record-search.ts';
+import type { ScheduleCalls } from './schedules.ts';
 import { delayedJob } from './stored-jobs.ts';
 
 /**
@@ -36,6 +39,14 @@ export function requireJobId(id: unknown): void {
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
 }
 
+/** The part of `Admin` that these calls use. */
+interface JobIdAdmin {
+  readonly jobs: JobCalls;
+  readonly deadLetters: DeadLetterCalls;
+  readonly schedules: ScheduleCalls;
+  searchRecords(options: RecordSearchOptions): Promise<FoundRecords>;
+}
+
 /**
  * Finds and cancels jobs by their IDs. Calls reject with INVALID_REQUEST unless the ID is a string of 1 to 256 bytes, with
  * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with the errors of every `Admin` call.
@@ -45,12 +56,12 @@ export function requireJobId(id: unknown): void {
  * if (outcome === 'active') console.log('a worker already has the job');
  */
 export class JobIdCalls {
-  readonly #admin: Admin;
+  readonly #admin: JobIdAdmin;
   readonly #calls: LeaderCalls;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
 
-  constructor(admin: Admin, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
+  constructor(admin: JobIdAdmin, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
     this.#admin = admin;
     this.#calls = calls;
     this.#clock = clock;

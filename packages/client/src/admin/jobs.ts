@@ -6,9 +6,11 @@ import type { ListJobsRequest } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import type { Admin } from './admin.ts';
-import { MAX_LISTED, type DeadLetterPartition } from './dead-letters.ts';
+import type { TopicDescription, TopicReadOptions } from './admin-types.ts';
+import { type DeadLetterCalls, type DeadLetterPartition, MAX_LISTED } from './dead-letters.ts';
+import type { GroupInfo } from './group-types.ts';
 import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
+import type { ScheduleCalls } from './schedules.ts';
 import { deadJob, delayedJob, sizeOfJob, unfinishedJob, WIRE_STATES } from './stored-jobs.ts';
 
 export interface QueueStatus {
@@ -38,6 +40,14 @@ interface Page {
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
 const COUNT_ATTEMPTS = 3;
 
+/** The part of `Admin` that these calls use. */
+interface JobAdmin {
+  readonly deadLetters: DeadLetterCalls;
+  readonly schedules: ScheduleCalls;
+  describeGroup(groupId: string): Promise<GroupInfo>;
+  describeTopics(names: readonly string[], options: TopicReadOptions): Promise<readonly TopicDescription[]>;
+}
+
 /**
  * Inspects the jobs of a queue, and resends or discards dead ones. See `Admin` for the errors of every call.
  *
@@ -46,12 +56,12 @@ const COUNT_ATTEMPTS = 3;
  * if (counts.dead > 0) await admin.jobs.closeAll('emails', 'resend');
  */
 export class JobCalls {
-  readonly #admin: Admin;
+  readonly #admin: JobAdmin;
   readonly #calls: LeaderCalls;
   readonly #wiring: Wiring;
   readonly #timeoutMs: number;
 
-  constructor(admin: Admin, calls: LeaderCalls, wiring: Wiring, timeoutMs: number) {
+  constructor(admin: JobAdmin, calls: LeaderCalls, wiring: Wiring, timeoutMs: number) {
     this.#admin = admin;
     this.#calls = calls;
     this.#wiring = wiring;

@@ -26,13 +26,13 @@ import {
   type OffsetSpec,
 } from '../metadata/offset-lookup.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import { Replies, type ReplyOptions } from '../request/replies.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { consumerSettings, type ConsumerSettings } from '../settings/consumer-settings.ts';
 import { refuseText } from '../settings/option-lists.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
-import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
 import { ApplicationReads, type PollOptions } from './application-reads.ts';
 import type { ConsumerBatch } from './consumer-batch.ts';
 import { deserializersOf, type ConsumerRecord } from './consumer-record.ts';

@@ -11,8 +11,8 @@ import { nameOf, without } from './assignment.ts';
 import { describedGroup } from './described-group.ts';
 import { newMemberId, NO_MEMBER, type MemberIdentity } from './member-identity.ts';
 import type { GroupMembership, MembershipOptions } from './membership.ts';
+import { surrenderAll } from './partition-holder.ts';
 import type { Subscription } from './subscription.ts';
-import { surrenderAll } from './surrender-all.ts';
 
 /** How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat interval. */
 const MAX_WAIT_MS = 5_000;

@@ -14,28 +14,8 @@ import type { GroupEvent } from './group-events.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { JoinRound } from './join-round.ts';
 import { NO_MEMBER, type MemberIdentity } from './member-identity.ts';
+import { type PartitionHolder, surrenderAll } from './partition-holder.ts';
 import type { Subscription } from './subscription.ts';
-import { surrenderAll } from './surrender-all.ts';
-
-/** Manages the assigned partitions. */
-export interface PartitionHolder {
-  owned(): readonly TopicPartition[];
-  /**
-   * Revokes partitions: stops delivery, waits until the application has released its records, commits, and notifies the application.
-   * Rejects only if aborted before the notification; the partitions are then unchanged.
-   */
-  revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
-  /** The partitions already belong to others. Drops them and notifies the application. */
-  lose(reason: string): Promise<void>;
-  /** Adds partitions, notifies the application, and starts delivery. */
-  assign(added: readonly AssignedPartition[], generation: number): Promise<void>;
-  /** Like `revoke`, but does not wait for the application to release its records, because the consumer is closing. */
-  surrender(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
-  /** Resolves when the application has released all records. */
-  whenReleased(signal: AbortSignal): Promise<void>;
-  /** Resolves when the application asks for more records. */
-  whenHere(signal: AbortSignal): Promise<void>;
-}
 
 /** A member of a group, with either protocol. */
 export interface GroupMembership {

@@ -5,7 +5,7 @@
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
-import type { TransactionalProducer } from '../transaction/transaction-manager.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import { nameOf } from './assignment.ts';
 import type { GroupPositions } from './group-positions.ts';
 import { CommitFailed } from './offset-commits.ts';

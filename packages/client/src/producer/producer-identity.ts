@@ -11,6 +11,11 @@ export interface ProducerId {
   readonly producerEpoch: number;
 }
 
+/** Identifies the open transaction to the coordinator of a consumer group. */
+export interface TransactionalProducer extends ProducerId {
+  readonly transactionalId: string;
+}
+
 /** Where the sender gets the producer ID and epoch of the next batches. */
 export interface ProducerIdSource {
   /** All partitions use the same epoch. Sequence numbers restart only with the next transaction. */

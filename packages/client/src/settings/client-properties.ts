@@ -1,67 +1,59 @@
 // Rejects properties that no client class has, such as typos or those of kafkajs. Those of another class are allowed, so that several clients can
 // share one object.
 import { TidemarkError } from '@tidemark/core';
-import type { ConsumerOptions } from '../consumer/consumer.ts';
-import type { ProducerOptions } from '../producer/producer.ts';
-import type { QueueConsumerOptions } from '../queue/queue-consumer.ts';
-import type { RequesterOptions } from '../request/requester.ts';
 import { knownProperties } from './known-properties.ts';
-import { refuseMisplaced, type MisplacedSettings } from './misplaced-settings.ts';
-
-type Property =
-  | keyof ConsumerOptions
-  | keyof ProducerOptions
-  | keyof QueueConsumerOptions
-  | keyof RequesterOptions;
+import { refuseMisplaced } from './misplaced-settings.ts';
 
 const setting = (name: string): string => `use config: { '${name}': ... }`;
 
-const check = knownProperties<Record<Exclude<Property, keyof MisplacedSettings>, unknown>>(
-  {
-    brokers: true,
-    config: true,
-    groupId: true,
-    topics: true,
-    keySerializer: true,
-    valueSerializer: true,
-    keyDeserializer: true,
-    valueDeserializer: true,
-    replyDeserializer: true,
-    replyTopic: true,
-    partitioner: true,
-    interceptors: true,
-    traceHeaders: true,
-    maxProcessingMs: true,
-    readerId: true,
-    onError: true,
-    onLate: true,
-    onDeletion: true,
-    onTruncation: true,
-    onGroupEvent: true,
-    onPreparedTransaction: true,
-    forwardsJobs: true,
-    beforeRejoin: true,
-    prefetchesShortJobs: true,
-    failsMissingPartitions: true,
-    skipTopicCreation: true,
-    channel: true,
-    clock: true,
-    random: true,
-    transport: true,
-  },
-  {
-    concurrency: 'pass it to run()',
-    connectionTimeout: setting('socket.connection.setup.timeout.ms'),
-    createPartitioner: 'use partitioner',
-    fromBeginning: setting('auto.offset.reset'),
-    idempotent: setting('enable.idempotence'),
-    readUncommitted: setting('isolation.level'),
-    requestTimeout: setting('request.timeout.ms'),
-    retry: setting('retry.backoff.ms'),
-    transactionalId: setting('transactional.id'),
-    transactionTimeout: setting('transaction.timeout.ms'),
-  },
-);
+/** The properties of all client classes. `test/settings/config-types.test.ts` makes the compiler compare them with the option types. */
+const properties = {
+  brokers: true,
+  config: true,
+  groupId: true,
+  topics: true,
+  keySerializer: true,
+  valueSerializer: true,
+  keyDeserializer: true,
+  valueDeserializer: true,
+  replyDeserializer: true,
+  replyTopic: true,
+  partitioner: true,
+  interceptors: true,
+  traceHeaders: true,
+  maxProcessingMs: true,
+  readerId: true,
+  onError: true,
+  onLate: true,
+  onDeletion: true,
+  onTruncation: true,
+  onGroupEvent: true,
+  onPreparedTransaction: true,
+  forwardsJobs: true,
+  beforeRejoin: true,
+  prefetchesShortJobs: true,
+  failsMissingPartitions: true,
+  skipTopicCreation: true,
+  channel: true,
+  clock: true,
+  random: true,
+  transport: true,
+} as const;
+
+export type ClientProperty = keyof typeof properties;
+
+const check = knownProperties<typeof properties>(properties, {
+  concurrency: 'pass it to run()',
+  connectionTimeout: setting('socket.connection.setup.timeout.ms'),
+  createPartitioner: 'use partitioner',
+  fromBeginning: setting('auto.offset.reset'),
+  idempotent: setting('enable.idempotence'),
+  readUncommitted: setting('isolation.level'),
+  requestTimeout: setting('request.timeout.ms'),
+  retry: setting('retry.backoff.ms'),
+  transactionalId: setting('transactional.id'),
+  transactionTimeout: setting('transaction.timeout.ms'),
+});
 
 /** Throws INVALID_CONFIG. */
 export function requireClientProperties(options: object): void {

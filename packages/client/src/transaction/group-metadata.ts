@@ -3,9 +3,9 @@
 import { TidemarkError } from '@tidemark/core';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { OffsetCommits, type OffsetToCommit } from '../group/offset-commits.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import type { TransactionalProducer } from './transaction-manager.ts';
 
 /** Identifies a group and its member, as returned by `consumer.groupMetadata()`. */
 export interface GroupMetadata {

@@ -8,13 +8,13 @@ import { TidemarkError } from '@tidemark/core';
 import { throwFromDetail, transactionService } from '@tidemark/grpc';
 import { askEveryBroker } from '../admin/every-broker.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { tokenOf, type OutcomeCallback, type PreparedOutcome } from './prepared-transaction.ts';
 import { describeTransaction, endTransaction } from './transaction-calls.ts';
 import { findTransactionCoordinator } from './transaction-coordinator.ts';
 import { PreparedTransactionEnded } from './transaction-errors.ts';
-import type { TransactionalProducer } from './transaction-manager.ts';
 
 /** The coordinators pause for at least as long between two questions about the same transaction. */
 const POLL = { firstMs: 10_000, maxMs: 10_000 };

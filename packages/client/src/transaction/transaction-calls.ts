@@ -3,7 +3,7 @@ import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, throwFromDetail, transactionService } from '@tidemark/grpc';
 import type { TransactionDescriptionOutput } from '@tidemark/messages';
 import type { CoordinatorCallOptions, CoordinatorCalls } from '../group/coordinator-calls.ts';
-import type { TransactionalProducer } from './transaction-manager.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 
 const method = transactionService.DescribeTransactions;
 

@@ -5,7 +5,7 @@
 // response to a commit or abort is lost, the same request is repeated until the outcome is known.
 import { invariant, TidemarkError } from '@tidemark/core';
 import type { ErrorName } from '@tidemark/core';
-import type { ProducerId, ProducerIdSource } from '../producer/producer-identity.ts';
+import type { ProducerId, ProducerIdSource, TransactionalProducer } from '../producer/producer-identity.ts';
 import { tokenOf } from './prepared-transaction.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 import {
@@ -37,11 +37,6 @@ export interface TransactionManagerOptions {
   readonly maxBlockMs: number;
   readonly coordinator: Pick<TransactionCoordinator, 'end' | 'init' | 'prepare'>;
   readonly records: TransactionRecords;
-}
-
-/** Identifies the open transaction to the coordinator of a consumer group. */
-export interface TransactionalProducer extends ProducerId {
-  readonly transactionalId: string;
 }
 
 type State =
