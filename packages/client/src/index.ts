@@ -1,5 +1,5 @@
-export type { ClientOptions, ConfigOptions } from './settings/client-settings.ts';
-export type { ConfigList, ConfigNumber, UnknownSetting } from './settings/config-values.ts';
+export type { ClientOptions } from './settings/client-settings.ts';
+export type { ConfigList, ConfigNumber, ConfigOptions, UnknownSetting } from './settings/config-values.ts';
 export type {
   AdminConfigOptions,
   ClientConfigOptions,
@@ -11,7 +11,7 @@ export { BrokersUnreachable } from './connection/first-contact.ts';
 export type { UnreachableAddress } from './connection/first-contact.ts';
 export type { BrokerInfo, PartitionInfo, TopicPartition } from './metadata/cluster-info.ts';
 export type { FoundOffset, LookupSpec, OffsetSpec } from './metadata/offset-lookup.ts';
-export type { HandlerResult } from './handler-result.ts';
+export type { HandlerResult } from './handler-outcome.ts';
 export * from './serializers.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
 

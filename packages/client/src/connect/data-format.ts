@@ -1,7 +1,7 @@
 // Converts the data of jobs and records to bytes and back. The default is JSON. `undefined` is a record without a value.
+import { thrownText } from '../handler-outcome.ts';
 import { notSerializable } from '../producer/record-serialization.ts';
 import { jsonDeserializer, stringSerializer, type Deserializer, type Serializer } from '../serializers.ts';
-import { thrownText } from '../thrown-text.ts';
 import { UnrecoverableError } from './retries.ts';
 
 export interface FormatOptions<T> {

@@ -7,7 +7,7 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { failureText } from '../thrown-text.ts';
+import { failureText } from '../handler-outcome.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { Write } from './transaction-buffer.ts';
 

@@ -1,6 +1,6 @@
 // What a queue reports about a job.
 import type { StoredJob } from '../admin/job-types.ts';
-import { thrownText } from '../thrown-text.ts';
+import { thrownText } from '../handler-outcome.ts';
 import type { DataFormat } from './data-format.ts';
 
 export interface JobInfo<T = unknown> extends StoredJob {

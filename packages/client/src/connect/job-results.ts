@@ -2,8 +2,8 @@
 // has the name of the error.
 import { decodeUtf8 } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { failureText, thrownText } from '../handler-outcome.ts';
 import { jsonSerializer } from '../serializers.ts';
-import { failureText, thrownText } from '../thrown-text.ts';
 import { DataFormat } from './data-format.ts';
 
 const ERROR_HEADER = 'tidemark.error';

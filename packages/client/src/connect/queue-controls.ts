@@ -9,7 +9,7 @@ import {
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { MAX_PREFETCH_WAIT_MS } from '../queue/prefetch-window.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import { requireWhole } from './argument-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
 import type { Provisioner, Settings } from './provisioner.ts';

@@ -1,11 +1,11 @@
 // Implements `Queue.process` with a QueueConsumer.
 import { jobHeaders } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { failureText } from '../handler-outcome.ts';
 import type { Job } from '../queue/job.ts';
 import { QueueConsumer } from '../queue/queue-consumer.ts';
 import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
-import { failureText } from '../thrown-text.ts';
 import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
 import { errorReply, resultReply, type Reply } from './job-results.ts';

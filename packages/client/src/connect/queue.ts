@@ -7,7 +7,7 @@ import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
 import type { Receipt } from '../producer/receipt.ts';
-import { knownProperties, requireKnown, type PropertyCheck } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown, type PropertyCheck } from '../settings/option-checks.ts';
 import {
   requireDeadLetterTopic,
   requireHandler,

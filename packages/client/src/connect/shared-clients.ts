@@ -7,7 +7,7 @@ import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import { CLEAN_UP_MS, Closing } from './closing.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';

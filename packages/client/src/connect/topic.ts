@@ -1,5 +1,5 @@
 // A topic whose records are processed in order and exactly once. It is created on first use.
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { once } from './provisioner.ts';

@@ -3,8 +3,8 @@ import { inspect, type InspectOptionsStylized } from 'node:util';
 import type { SpanContext } from '@opentelemetry/api';
 import { decodeUtf8Strict, partitionName, TidemarkError } from '@tidemark/core';
 import type { RecordCursor, RecordHeader } from '@tidemark/record';
+import { thrownText } from '../handler-outcome.ts';
 import { bytesDeserializer, type Deserializer } from '../serializers.ts';
-import { thrownText } from '../thrown-text.ts';
 import { traceContextIn } from '../trace-context.ts';
 
 const NO_HEADERS: readonly RecordHeader[] = [];

@@ -1,15 +1,14 @@
 // Implements `consumer.run`: passes records or batches to a handler, in order within a partition, with several partitions in parallel. On
 // revocation or shutdown, it waits only for the current record. The rest of the batch is delivered again, to the partition's next owner.
-import type { RecordCursor } from '@tidemark/record';
 import { TidemarkError, invariant } from '@tidemark/core';
-import type { ConsumerBatch } from './consumer-batch.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { RecordCursor } from '@tidemark/record';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
-import type { HandlerResult } from '../handler-result.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
-import { batchCursor } from './record-reader.ts';
-import type { ReadBatch, RecordReader } from './record-reader.ts';
+import type { HandlerResult } from '../handler-outcome.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import type { ConsumerBatch } from './consumer-batch.ts';
+import type { ConsumerRecord } from './consumer-record.ts';
+import { batchCursor, type ReadBatch, type RecordReader } from './record-reader.ts';
 
 export interface RunContext {
   /** Aborted when the partition is revoked or the run ends. Further work delays the rebalance or shutdown. */

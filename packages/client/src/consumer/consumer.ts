@@ -31,7 +31,7 @@ import { Replies, type ReplyOptions } from '../request/replies.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { consumerSettings, type ConsumerSettings } from '../settings/consumer-settings.ts';
-import { refuseText } from '../settings/option-lists.ts';
+import { refuseText } from '../settings/option-checks.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
 import { ApplicationReads, type PollOptions } from './application-reads.ts';
 import type { ConsumerBatch } from './consumer-batch.ts';

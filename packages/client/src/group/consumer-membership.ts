@@ -9,7 +9,7 @@ import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { nameOf, without } from './assignment.ts';
 import { describedGroup } from './described-group.ts';
-import { newMemberId, NO_MEMBER, type MemberIdentity } from './member-identity.ts';
+import { MEMBER_REMOVED, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
 import type { GroupMembership, MembershipOptions } from './membership.ts';
 import { surrenderAll } from './partition-holder.ts';
 import type { Subscription } from './subscription.ts';
@@ -20,9 +20,6 @@ const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 /** A static member comes back soon, so it keeps its partitions until its session ends. */
 const RESTART_EPOCH = -2;
-
-/** The coordinator has given the member's partitions to others. */
-const LOST: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'GROUP_ID_NOT_FOUND']);
 
 export class ConsumerMembership implements GroupMembership {
   readonly #options: MembershipOptions;
@@ -85,7 +82,7 @@ export class ConsumerMembership implements GroupMembership {
 
   refused(error: TidemarkError, identity: MemberIdentity): void {
     if (this.#isOver || identity !== this.#identity) return;
-    if (LOST.has(error.error)) this.#lose(error.detail);
+    if (MEMBER_REMOVED.has(error.error)) this.#lose(error.detail);
     else if (error.error === 'FENCED_INSTANCE_ID') this.#fail(error);
     else this.requestRejoin();
   }
@@ -143,7 +140,7 @@ export class ConsumerMembership implements GroupMembership {
     if (this.#isOver) return;
     // The permission may return before the session ends. Afterwards, the join fails with this error.
     const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
-    if (LOST.has(known.error) && !isOtherType) this.#lose(known.detail);
+    if (MEMBER_REMOVED.has(known.error) && !isOtherType) this.#lose(known.detail);
     else if (known.retriable || isRevoked) {
       onEvent({ type: 'retrying', error: known });
     } else {
@@ -252,7 +249,7 @@ export class ConsumerMembership implements GroupMembership {
       } catch (error) {
         // The member was removed during the step, for example while it committed its last offsets.
         if (error instanceof Interrupted || this.#lost !== undefined) continue;
-        if (error instanceof TidemarkError && LOST.has(error.error)) this.#lose(error.detail);
+        if (error instanceof TidemarkError && MEMBER_REMOVED.has(error.error)) this.#lose(error.detail);
         else if (error instanceof TidemarkError && error.retriable)
           this.#options.onEvent({ type: 'retrying', error });
         else this.#fail(new TidemarkError('UNKNOWN_SERVER_ERROR', String(error), { cause: error }));

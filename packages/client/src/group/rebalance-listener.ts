@@ -1,8 +1,7 @@
 // The application's rebalance callbacks. The rebalance waits for each callback up to a time limit. Errors do not stop it; the next poll
 // throws them.
-import { TidemarkError } from '@tidemark/core';
-import type { Clock } from '@tidemark/core';
-import type { HandlerResult } from '../handler-result.ts';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { HandlerResult } from '../handler-outcome.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 export interface RebalanceListener {

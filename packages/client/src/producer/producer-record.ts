@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { DELAY_HEADER, DELIVER_AT_HEADER, type RecordHeader } from '@tidemark/record';
-import { knownProperties } from '../settings/known-properties.ts';
+import { knownProperties } from '../settings/option-checks.ts';
 
 export type HeaderValue = Uint8Array | string | null;
 type HeaderList = readonly { readonly key: string; readonly value: HeaderValue }[];

@@ -2,26 +2,27 @@
 // only their callbacks are kept. Incomplete batches use up to buffer.memory. Further records, and records for unknown topics, wait for up
 // to max.block.ms. They can use another buffer.memory of bytes; beyond that, sends fail at once. The call order within a partition is
 // always preserved.
-import { TidemarkError, invariant } from '@tidemark/core';
-import type { Clock, Timer } from '@tidemark/core';
-import { BATCH_HEADER_BYTES, BatchBuilder } from '@tidemark/record';
-import type { RecordHeader } from '@tidemark/record';
+import { TidemarkError, invariant, type Clock, type Timer } from '@tidemark/core';
+import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
+import { thrownText } from '../handler-outcome.ts';
+import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
-import type { TopicInfo } from '../metadata/cluster-info.ts';
-import { thrownText } from '../thrown-text.ts';
-import { PartitionQueue } from './partition-queue.ts';
-import { StickyPartition, availablePartitions, checkedChoice, partitionForKey } from './partitioner.ts';
-import { checkPartitionNumber } from '../metadata/cluster-info.ts';
-import type { Partitioner, PartitionerInput } from './partitioner.ts';
-import { ProducerBatch } from './producer-batch.ts';
-import type { BatchPlace } from './producer-batch.ts';
-import type { ProducerMetrics } from './producer-metrics.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { PartitionQueue } from './partition-queue.ts';
+import {
+  StickyPartition,
+  availablePartitions,
+  checkedChoice,
+  partitionForKey,
+  type Partitioner,
+  type PartitionerInput,
+} from './partitioner.ts';
+import { ProducerBatch, type BatchPlace } from './producer-batch.ts';
+import type { ProducerMetrics } from './producer-metrics.ts';
 import type { DeliveryCallback } from './receipt.ts';
 import { UnplacedRecords } from './unplaced-records.ts';
 import { WaitingCohorts } from './waiting-cohorts.ts';
-import { WaitingLine } from './waiting-line.ts';
-import type { WaitingRecord } from './waiting-line.ts';
+import { WaitingLine, type WaitingRecord } from './waiting-line.ts';
 
 export interface AccumulatorOptions {
   readonly settings: ProducerSettings;

@@ -1,7 +1,7 @@
 // Calls the serializers of the application, which may throw anything.
 import { TidemarkError } from '@tidemark/core';
+import { thrownText } from '../handler-outcome.ts';
 import type { Serializer } from '../serializers.ts';
-import { thrownText } from '../thrown-text.ts';
 
 export function serialized<T>(
   serializer: Serializer<T>,

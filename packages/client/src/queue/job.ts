@@ -1,11 +1,10 @@
 // A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
-import { thrownText } from '../thrown-text.ts';
+import { thrownText } from '../handler-outcome.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import type { AcknowledgeType, Acknowledger, FailureDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
-import { lockController } from './lock-signal.ts';
 import { nameOfLocked, type LockedRecords } from './locked-records.ts';
 
 export interface JobContext<K, V> {
@@ -228,4 +227,25 @@ export class Job<K, V> {
     this.#controller?.abort(error);
     this.#context.onEnd(this);
   }
+}
+
+/**
+ * Controls the AbortSignal of a job. While the event loop is blocked, no timer can abort it, so reading its state also calls `check`,
+ * which aborts the controller if the lock has ended.
+ */
+function lockController(check: () => void): AbortController {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const checked = (name: 'aborted' | 'reason' | 'throwIfAborted'): PropertyDescriptor => ({
+    get: (): unknown => {
+      check();
+      return Reflect.get(AbortSignal.prototype, name, signal);
+    },
+  });
+  Object.defineProperties(signal, {
+    aborted: checked('aborted'),
+    reason: checked('reason'),
+    throwIfAborted: checked('throwIfAborted'),
+  });
+  return controller;
 }

@@ -1,8 +1,7 @@
 // Implements `queue.run`: passes jobs to a handler, several at the same time.
 import { TidemarkError } from '@tidemark/core';
-import type { HandlerResult } from '../handler-result.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
-import { failureText } from '../thrown-text.ts';
+import { type HandlerResult, failureText } from '../handler-outcome.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import type { Job } from './job.ts';
 
 export interface QueueRunOptions {

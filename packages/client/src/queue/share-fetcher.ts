@@ -46,7 +46,7 @@ interface LeaderWithPartitions extends Leader {
  * Errors that pass, although they are not retriable for other requests: an operator has changed the offsets of the group, or the topic was recreated,
  * and the group does not have its share state yet.
  */
-const PASSING: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 'RESOURCE_NOT_FOUND']);
+const RETRIABLE_FOR_FETCH: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 'RESOURCE_NOT_FOUND']);
 
 export class ShareFetcher<K, V> {
   readonly #options: ShareFetcherOptions<K, V>;
@@ -330,7 +330,7 @@ export class ShareFetcher<K, V> {
   #failed(name: string, error: TidemarkError): void {
     const { clock, metadata, onError, settings } = this.#options;
     if (provesMetadataStale(error.error)) metadata.refreshSoon();
-    const passes = error.retriable || PASSING.has(error.error);
+    const passes = error.retriable || RETRIABLE_FOR_FETCH.has(error.error);
     const { firstMs, maxMs } = settings.retryBackoff;
     const untilMs = clock.monotonicMs() + (passes ? firstMs : maxMs);
     this.#pausedUntilMs.set(name, untilMs);

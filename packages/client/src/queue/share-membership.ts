@@ -6,7 +6,7 @@ import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
-import { newMemberId } from '../group/member-identity.ts';
+import { MEMBER_REMOVED, newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 
@@ -29,9 +29,6 @@ const MAX_WAIT_MS = 5_000;
 const UNCERTAIN_LEAVE_MS = 1_000;
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
-
-/** The coordinator has removed the member. */
-const LOST: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'GROUP_ID_NOT_FOUND']);
 
 export class ShareMembership {
   readonly #options: ShareMembershipOptions;
@@ -81,7 +78,7 @@ export class ShareMembership {
         const isOtherType = known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH;
         this.#epoch = JOIN_EPOCH;
         this.#hasAsked = false;
-        if (!LOST.has(known.error) || isOtherType) {
+        if (!MEMBER_REMOVED.has(known.error) || isOtherType) {
           onFailed(known);
           return;
         }

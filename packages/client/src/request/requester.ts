@@ -3,15 +3,15 @@
 import { Buffer } from 'node:buffer';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { Admin } from '../admin/admin.ts';
-import { Consumer, type Assignment } from '../consumer/consumer.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { Consumer, type Assignment } from '../consumer/consumer.ts';
 import { newMemberId } from '../group/member-identity.ts';
-import { Producer, type ProducerOptions } from '../producer/producer.ts';
 import { recordHeaders, type ProducerRecord } from '../producer/producer-record.ts';
+import { Producer, type ProducerOptions } from '../producer/producer.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { requireClientProperties } from '../settings/client-properties.ts';
 import { sharedOptions, clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { knownProperties, requireKnown } from '../settings/known-properties.ts';
+import { knownProperties, requireKnown } from '../settings/option-checks.ts';
 import { CORRELATION_ID, requestHeaders } from './request-headers.ts';
 
 export interface RequesterOptions<K = Bytes, V = Bytes, R = Uint8Array>

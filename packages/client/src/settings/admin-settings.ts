@@ -2,7 +2,7 @@
 import type { BackoffRange } from '@tidemark/async';
 import { adminConfigs } from '@tidemark/config';
 import type { AdminConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './client-settings.ts';
+import { configOf } from './config-values.ts';
 
 export interface AdminSettings {
   readonly requestTimeoutMs: number;

@@ -1,8 +1,8 @@
 // Rejects properties that no client class has, such as typos or those of kafkajs. Those of another class are allowed, so that several clients can
 // share one object.
 import { TidemarkError } from '@tidemark/core';
-import { knownProperties } from './known-properties.ts';
 import { refuseMisplaced } from './misplaced-settings.ts';
+import { knownProperties } from './option-checks.ts';
 
 const setting = (name: string): string => `use config: { '${name}': ... }`;
 

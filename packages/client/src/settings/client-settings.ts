@@ -1,13 +1,5 @@
 // Options shared by all clients, and the connections and metadata created from them.
-import {
-  clientConfigs,
-  describeProblems,
-  resolveConfig,
-  type Config,
-  type ConfigSpecs,
-  type ConfigTable,
-  type ConfigValue,
-} from '@tidemark/config';
+import { clientConfigs } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { nodeClock, type ChannelOptions } from '@tidemark/grpc';
 import { channelIdentity } from '../connection/channel-identity.ts';
@@ -16,11 +8,9 @@ import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
+import { configOf } from './config-values.ts';
 import type { MisplacedSettings } from './misplaced-settings.ts';
-import { requireItems } from './option-lists.ts';
-
-/** Settings whose names are only known at run time, e.g. from a file. Unknown names are rejected with a suggestion. */
-export type ConfigOptions = Readonly<Record<string, ConfigValue | undefined>>;
+import { requireItems } from './option-checks.ts';
 
 export interface ClientOptions extends MisplacedSettings {
   /** Bootstrap addresses as `host:port`, tried in turn. List at least two to tolerate a failed broker. */
@@ -44,13 +34,6 @@ export interface Wiring {
   readonly random: () => number;
   readonly connections: Connections;
   readonly metadata: ClusterMetadata;
-}
-
-/** Resolves the settings. Throws INVALID_CONFIG with all problems and their fixes. */
-export function configOf<S extends ConfigSpecs>(table: ConfigTable<S>, options: object = {}): Config<S> {
-  const resolved = resolveConfig(table, { options: options as ConfigOptions });
-  if (!resolved.ok) throw new TidemarkError('INVALID_CONFIG', describeProblems(resolved.problems));
-  return resolved.config;
 }
 
 /** Returns the address if it is `host:port`, otherwise throws INVALID_CONFIG. IPv6 addresses need brackets. */

@@ -9,7 +9,7 @@ import {
 } from '@tidemark/config';
 import { invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import type { ConsumerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './client-settings.ts';
+import { configOf } from './config-values.ts';
 
 export interface ConsumerSettings {
   readonly minBytes: number;

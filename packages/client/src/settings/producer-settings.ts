@@ -3,7 +3,7 @@ import type { BackoffRange } from '@tidemark/async';
 import { producerConfigs } from '@tidemark/config';
 import type { CompressionType } from '@tidemark/record';
 import type { ProducerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './client-settings.ts';
+import { configOf } from './config-values.ts';
 
 export interface ProducerSettings {
   /** -1 stands for `all`. */

@@ -4,7 +4,7 @@ import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
 import { queueConsumerConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './client-settings.ts';
+import { configOf } from './config-values.ts';
 
 export interface QueueSettings {
   readonly groupId: string;

@@ -1,5 +1,5 @@
-// Rejects properties that would have no effect, such as typos or those of another library. The compiler finds them only in TypeScript, and only
-// in object literals.
+// Checks the options that the application passes: unknown properties, such as typos or those of another library, and lists. The
+// compiler finds these mistakes only in TypeScript, and unknown properties only in object literals.
 import { nearestName } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 
@@ -31,4 +31,18 @@ export function knownProperties<T>(
 export function requireKnown(call: string, check: PropertyCheck, options: object): void {
   const problem = check(options);
   if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', `${call}: ${problem}`);
+}
+
+/** Throws INVALID_CONFIG if `list` is text. JavaScript callers may pass a single name, whose characters would count as names. */
+export function refuseText(option: string, list: unknown): void {
+  if (typeof list !== 'string') return;
+  const example = JSON.stringify(list.split(','));
+  throw new TidemarkError('INVALID_CONFIG', `${option}: "${list}" is not a list; use ${example}`);
+}
+
+/** Throws INVALID_CONFIG if `list` is text, empty or missing. */
+export function requireItems(option: string, list: readonly string[] | undefined, item: string): void {
+  refuseText(option, list);
+  if (list !== undefined && list.length > 0) return;
+  throw new TidemarkError('INVALID_CONFIG', `${option}: the list is empty; add at least one ${item}`);
 }

@@ -1,4 +1,4 @@
-// Describes what the application has thrown or passed as a reason. JavaScript can throw anything, and the message of an error need not be text.
+// What a handler of the application returns or throws. JavaScript can throw anything, and the message of an error need not be text.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 
@@ -35,3 +35,10 @@ function causesOf(error: unknown): unknown[] {
   if (error instanceof AggregateError) return error.errors.slice(0, MAX_CAUSES);
   return error instanceof Error && error.cause !== undefined ? [error.cause] : [];
 }
+
+/**
+ * What a handler of the application can return: anything. A promise is awaited, and the result is ignored. Unlike `unknown`, this type lets the
+ * compiler infer `Promise<void>` for `new Promise(...)`.
+ */
+// oxlint-disable-next-line typescript/no-invalid-void-type, typescript/no-generated-empty-object-type -- together they include every value
+export type HandlerResult = Promise<void> | NonNullable<unknown> | null | undefined | void;
