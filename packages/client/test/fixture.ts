@@ -1,11 +1,10 @@
 // Common setup of the client tests: a fake cluster, a clock that does not wait, and clients that are closed after the test.
-import { Consumer, Producer } from '@tidemark/client';
-import type { ConsumerOptions, ProducerOptions } from '@tidemark/client';
+import { Consumer, Producer, type ConsumerOptions, type ProducerOptions } from '@tidemark/client';
 import type { TopicId } from '@tidemark/core';
 import type { GroupSettings } from '@tidemark/group';
-import { FakeCluster } from './fake-cluster.ts';
-import { FakeCoordinator } from './fake-coordinator.ts';
-import { TestClock, seededRandom } from './test-clock.ts';
+import { FakeCluster } from './fakes/fake-cluster.ts';
+import { FakeCoordinator } from './fakes/fake-coordinator.ts';
+import { TestClock, seededRandom } from './fakes/test-clock.ts';
 
 export interface Fixture {
   readonly cluster: FakeCluster;

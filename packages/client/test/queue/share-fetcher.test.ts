@@ -1,0 +1,118 @@
+// How many records a queue consumer fetches from several brokers.
+import { expect } from 'chai';
+import type { ErrorName } from '@tidemark/core';
+import { errorDetail, type ShareFetchRequest } from '@tidemark/messages';
+import type { LockedRecords } from '../../src/queue/locked-records.ts';
+import { ShareFetcher, type ShareFetcherOptions } from '../../src/queue/share-fetcher.ts';
+import { queueSettings } from '../../src/settings/queue-settings.ts';
+import { batchOf } from '../batches.ts';
+import { quiet, seededRandom, TestClock } from '../fakes/test-clock.ts';
+
+type Options = ShareFetcherOptions<Uint8Array, Uint8Array>;
+
+/** Three brokers that lead a partition each. */
+class Scene {
+  /** The number of records that is requested from each broker, by partition. */
+  readonly polls = new Map<number, number>();
+  readonly #answers = new Map<number, (answer: object) => void>();
+  readonly returned: number[] = [];
+  readonly errors: string[] = [];
+  inProgress = 0;
+  readonly fetcher: ShareFetcher<Uint8Array, Uint8Array>;
+
+  constructor(maxRecords: number) {
+    const config = { 'max.poll.records': maxRecords, 'share.acquire.mode': 'record_limit' } as const;
+    const metadata = {
+      leader: (_topic: string, partition: number) => ({ id: partition, address: `broker-${partition}` }),
+      topic: () => ({ id: 'id' }),
+      onChange: () => () => undefined,
+    };
+    const calls = {
+      fetch: (_address: string, { partitions = [], maxRecords: wanted = 0 }: ShareFetchRequest) =>
+        new Promise((resolve) => {
+          const { partition = 0 } = partitions[0]!;
+          this.polls.set(partition, wanted);
+          this.#answers.set(partition, resolve);
+        }),
+    };
+    const acknowledger = {
+      send: ({ partition }: LockedRecords, type: string) => {
+        expect(type).to.equal('release');
+        this.returned.push(partition);
+        return Promise.resolve(undefined);
+      },
+    };
+    this.fetcher = new ShareFetcher({
+      settings: queueSettings(config, 'workers'),
+      clock: new TestClock(),
+      random: seededRandom(),
+      ...({ metadata, calls, acknowledger } as unknown as Pick<
+        Options,
+        'metadata' | 'calls' | 'acknowledger'
+      >),
+      deserializers: {} as Options['deserializers'],
+      onNews: () => undefined,
+      onError: ({ error }) => this.errors.push(error),
+      inProgress: () => this.inProgress,
+      forwardsJobs: false,
+    });
+    this.fetcher.assign(
+      'me',
+      [1, 2, 3].map((partition) => ({ topic: 'jobs', partition })),
+    );
+  }
+
+  async answer(partition: number, count: number, error?: ErrorName): Promise<void> {
+    const acquired = count === 0 ? [] : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount: 1 }];
+    const batches = count === 0 ? new Uint8Array() : batchOf(Array.from({ length: count }, String));
+    this.polls.delete(partition);
+    const results = [
+      { topic: 'jobs', topicId: 'id', partition, acquired, batches, error: error && errorDetail(error, '') },
+    ];
+    this.#answers.get(partition)!({ error: null, lockDurationMs: 30_000, waitedMs: 0, results });
+    await quiet(3);
+  }
+}
+
+describe('the fetches of a queue consumer with an exact limit', () => {
+  it('take one record at a time from all brokers together, and none while it is processed', async () => {
+    const scene = new Scene(1);
+    expect([...scene.polls]).to.deep.equal([
+      [1, 1],
+      [2, 1],
+      [3, 1],
+    ]);
+    await scene.answer(2, 1);
+    await scene.answer(3, 1);
+    expect(scene.returned).to.deep.equal([3]);
+    expect(scene.fetcher.take()?.locked.partition).to.equal(2);
+    scene.inProgress = 1;
+    await scene.answer(1, 1);
+    expect(scene.returned).to.deep.equal([3, 1]);
+    expect(scene.fetcher.take()).to.equal(undefined);
+    expect(scene.polls.size).to.equal(0);
+    scene.inProgress = 0;
+    scene.fetcher.jobEnded();
+    expect(scene.polls.size).to.equal(3);
+  });
+
+  it('continue without an error for the application when a recreated topic has no share state yet', async () => {
+    const scene = new Scene(1);
+    await scene.answer(1, 0, 'RESOURCE_NOT_FOUND');
+    await scene.answer(2, 0, 'TOPIC_AUTHORIZATION_FAILED');
+    expect(scene.errors).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
+    await quiet();
+    expect([...scene.polls.keys()]).to.include(1);
+  });
+
+  it('use the whole limit if only one broker has records', async () => {
+    const scene = new Scene(10);
+    await scene.answer(1, 10);
+    expect(scene.returned).to.deep.equal([]);
+    expect([...scene.polls.keys()]).to.deep.equal([2, 3]);
+    for (let at = 0; at < 10; at++) expect(scene.fetcher.take()).not.to.equal(undefined);
+    scene.inProgress = 7;
+    scene.fetcher.jobEnded();
+    expect(scene.polls.get(1)).to.equal(3);
+  });
+});
