@@ -296,15 +296,26 @@ export class MetadataNode {
 
   /**
    * Adds or removes one voter and resolves once the change is committed. Fails with INVALID_REQUEST or REPLICA_NOT_AVAILABLE if the change
-   * is not possible.
+   * is not possible. This node stops retrying once `origin` is over.
    */
-  changeVoters(change: VoterChange, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
-    return this.#toController.changeVoters(change, timeoutMs);
+  changeVoters(
+    change: VoterChange,
+    timeoutMs: number,
+    origin?: CallOrigin,
+  ): Promise<{ readonly ok: true } | Failure> {
+    return this.#toController.changeVoters(change, timeoutMs, origin);
   }
 
-  /** Resolves once another node leads, or fails after the timeout. `to` undefined selects the most up-to-date voter. */
-  transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
-    return this.#toController.transferLeadership(to, timeoutMs);
+  /**
+   * Resolves once another node leads, or fails after the timeout. `to` undefined selects the most up-to-date voter. This node stops
+   * retrying once `origin` is over.
+   */
+  transferLeadership(
+    to: NodeId | undefined,
+    timeoutMs: number,
+    origin?: CallOrigin,
+  ): Promise<{ readonly ok: true } | Failure> {
+    return this.#toController.transferLeadership(to, timeoutMs, origin);
   }
 
   /** Called repeatedly while this node's disk hangs. If the node leads the quorum, it hands over to `successor`, if there is one. */

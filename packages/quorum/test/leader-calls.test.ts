@@ -272,3 +272,39 @@ describe('a Raft message', () => {
 });
 
 const leaderImage = async (group: QuorumGroup) => (await group.leader()).image;
+
+describe('a change of the quorum whose client has given up', () => {
+  for (const kind of ['removal', 'transfer']) {
+    it(`is not sent again: ${kind}`, async () => {
+      const group = await three();
+      const follower = (await group.followers())[0] as NodeId;
+      const node = group.node(follower);
+      for (const id of [1, 2, 3]) if (id !== follower) group.network.block(id as NodeId, follower);
+      await group.until(() => node.quorum.leader === undefined);
+      const origin = { isOver: false };
+      const response =
+        kind === 'removal'
+          ? node.changeVoters({ type: 'remove', replica: group.key(follower) }, TIMEOUT_MS, origin)
+          : node.transferLeadership(follower, TIMEOUT_MS, origin);
+      origin.isOver = true;
+      group.network.heal();
+      expect(outcome(await group.clock.settle(response))).to.equal('NOT_CONTROLLER');
+      expect((await group.leader()).quorum.voters).to.have.length(3);
+      expect(await leaderOf(group)).not.to.equal(follower);
+    });
+  }
+
+  it('is not proposed when the new voter catches up later', async () => {
+    const group = await three();
+    const leader = await group.leader();
+    group.network.block(7 as NodeId, leader.self.nodeId);
+    await group.clock.settle(group.start(7));
+    const voter = { ...group.key(7), endpoint: { host: 'node-7', port: 9291 } };
+    const origin = { isOver: false };
+    const response = leader.changeVoters({ type: 'add', voter }, TIMEOUT_MS, origin);
+    origin.isOver = true;
+    group.network.heal();
+    expect(outcome(await group.clock.settle(response))).to.equal('REPLICA_NOT_AVAILABLE');
+    expect(leader.quorum.voters).to.have.length(3);
+  });
+});

@@ -94,9 +94,14 @@ export class ControllerRequests {
     return (await this.#options.barriers.reach(asked.offset, leftMs)) ? asked : tooLate(timeoutMs);
   }
 
-  changeVoters(change: VoterChange, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
+  changeVoters(
+    change: VoterChange,
+    timeoutMs: number,
+    origin: CallOrigin | undefined,
+  ): Promise<{ readonly ok: true } | Failure> {
     return this.#options.leader.call<{ readonly ok: true }>(timeoutMs, {
-      here: (leftMs) => this.#options.changes.changeVoters(change, leftMs),
+      origin,
+      here: (leftMs) => this.#options.changes.changeVoters(change, leftMs, origin),
       kind: requestKinds.changeVoters,
       body: () => encodeVoterChange(change),
       read: () => ({ ok: true }),
@@ -113,8 +118,13 @@ export class ControllerRequests {
     });
   }
 
-  transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ readonly ok: true } | Failure> {
+  transferLeadership(
+    to: NodeId | undefined,
+    timeoutMs: number,
+    origin: CallOrigin | undefined,
+  ): Promise<{ readonly ok: true } | Failure> {
     return this.#options.leader.call<{ readonly ok: true }>(timeoutMs, {
+      origin,
       here: (leftMs) => this.#options.changes.transfer(to, leftMs),
       kind: requestKinds.transfer,
       body: () => encodeTransfer(to),

@@ -5,7 +5,7 @@ import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
 import type { VoterChange, VoterUpdate } from '@tidemark/raft';
 import type { AppliedBarriers } from '../applied-barriers.ts';
-import { tooLate } from '../peer/leader-caller.ts';
+import { type CallOrigin, tooLate } from '../peer/leader-caller.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
 
 export interface QuorumChangesOptions {
@@ -28,7 +28,11 @@ export class QuorumChanges {
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  async changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<Done> {
+  async changeVoters(
+    change: VoterChange | VoterUpdate,
+    timeoutMs: number,
+    origin?: CallOrigin,
+  ): Promise<Done> {
     const { clock, quorum, barriers } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let proposed = quorum.proposeVoters(change);
@@ -36,6 +40,7 @@ export class QuorumChanges {
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
       if (this.#sleeper.isClosed || change.type === 'update') break;
       await this.#sleeper.sleep(this.#options.retryBackoffMs);
+      if (origin?.isOver === true) break;
       proposed = quorum.proposeVoters(change);
     }
     if (!proposed.ok) return proposed;

@@ -8,7 +8,7 @@ import type { QuorumContext } from './quorum-context.ts';
 import { quorumError } from './controller-hint.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 const MAX_HOST_LENGTH = 255;
 
@@ -52,12 +52,16 @@ function checkHost({ metadata: { image, quorum } }: QuorumContext, id: number): 
 export const addVoter = defineRequest({
   name: 'AddVoter',
   allow: onCluster('alter'),
-  async handle(context: QuorumContext, request: AddVoterRequestOutput): Promise<AddVoterResponse> {
+  async handle(
+    context: QuorumContext,
+    request: AddVoterRequestOutput,
+    call: Call,
+  ): Promise<AddVoterResponse> {
     const voter = checked(request);
     if (isFailure(voter)) return { error: quorumError(context, voter) };
     const conflict = checkHost(context, voter.nodeId);
     if (conflict !== undefined) return { error: quorumError(context, conflict) };
-    const changed = await context.metadata.changeVoters({ type: 'add', voter }, timeoutOf(request));
+    const changed = await context.metadata.changeVoters({ type: 'add', voter }, timeoutOf(request), call);
     return isFailure(changed) ? { error: quorumError(context, changed) } : {};
   },
 });

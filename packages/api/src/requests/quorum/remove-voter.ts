@@ -10,18 +10,22 @@ import { quorumError } from './controller-hint.ts';
 import { whenCurrent } from '../linearizable.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const removeVoter = defineRequest({
   name: 'RemoveVoter',
   allow: onCluster('alter'),
-  async handle(context: QuorumContext, request: RemoveVoterRequestOutput): Promise<RemoveVoterResponse> {
+  async handle(
+    context: QuorumContext,
+    request: RemoveVoterRequestOutput,
+    call: Call,
+  ): Promise<RemoveVoterResponse> {
     const startedMs = context.clock.monotonicMs();
     const named = await replicaOf(context, request);
     if ('error' in named) return named;
     const leftMs = timeoutOf(request) - (context.clock.monotonicMs() - startedMs);
     const change = { type: 'remove', replica: named.replica } as const;
-    const changed = await context.metadata.changeVoters(change, Math.max(1, leftMs));
+    const changed = await context.metadata.changeVoters(change, Math.max(1, leftMs), call);
     return isFailure(changed) ? { error: quorumError(context, changed) } : {};
   },
 });

@@ -6,7 +6,7 @@ import type { QuorumContext } from './quorum-context.ts';
 import { quorumError } from './controller-hint.ts';
 import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import { type Call, defineRequest } from '../../request.ts';
 
 export const transferLeadership = defineRequest({
   name: 'TransferLeadership',
@@ -14,13 +14,18 @@ export const transferLeadership = defineRequest({
   async handle(
     context: QuorumContext,
     request: TransferLeadershipRequestOutput,
+    call: Call,
   ): Promise<TransferLeadershipResponse> {
     const { nodeId } = request;
     if (nodeId !== undefined && nodeId < 0) {
       const reason = failure('INVALID_REQUEST', `node ID ${nodeId} is negative`);
       return { error: quorumError(context, reason), leaderId: leaderOf(context) };
     }
-    const done = await context.metadata.transferLeadership(nodeId as NodeId | undefined, timeoutOf(request));
+    const done = await context.metadata.transferLeadership(
+      nodeId as NodeId | undefined,
+      timeoutOf(request),
+      call,
+    );
     const leaderId = leaderOf(context);
     return isFailure(done) ? { error: quorumError(context, done), leaderId } : { leaderId };
   },
