@@ -4,7 +4,6 @@ import type { ChannelCredentials } from '@grpc/grpc-js';
 import { Admin } from '@tidemark/client';
 import { Channel, clusterService, quorumService, type CallDefinition } from '@tidemark/grpc';
 import {
-  FAST_FAILOVER,
   LocalCluster,
   type ListenerName,
   type LocalClusterOptions,
@@ -18,8 +17,6 @@ import type {
 } from '@tidemark/messages';
 import { eventually } from '../eventually.ts';
 import { processOptions, runInProcess, type CommandResult, type ServerOptions } from './start-server.ts';
-
-export { eventually, FAST_FAILOVER as HASTY };
 
 export interface ClusterOptions extends ServerOptions, Pick<LocalClusterOptions, 'nodes' | 'votersSeenBy'> {
   /** Credentials of the test's clients. Default: plaintext. */

@@ -5,7 +5,8 @@ import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
 import { SimPrng } from '@tidemark/simulation';
-import { Cluster, eventually, type ClusterNode } from '../../test/integration/cluster.ts';
+import { eventually } from '../../test/eventually.ts';
+import { Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
 import { fullIsr } from './in-sync.ts';
 import type { Profile } from './profile.ts';
 

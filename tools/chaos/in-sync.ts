@@ -1,6 +1,6 @@
 // Waits until all replicas of some topics are in sync, and until all their records are committed.
 import type { Admin } from '@tidemark/client';
-import { eventually } from '../../test/integration/cluster.ts';
+import { eventually } from '../../test/eventually.ts';
 
 /** Number of partitions with fewer than `replicationFactor` in-sync replicas. */
 export async function notInSync(

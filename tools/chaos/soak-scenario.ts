@@ -4,7 +4,8 @@ import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer, type Admin } from '@tidemark/client';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';
-import { Cluster, eventually } from '../../test/integration/cluster.ts';
+import { eventually } from '../../test/eventually.ts';
+import { Cluster } from '../../test/integration/cluster.ts';
 import { fullIsr } from './in-sync.ts';
 import { profileOf, profileOption } from './profile.ts';
 

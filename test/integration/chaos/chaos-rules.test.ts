@@ -10,11 +10,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { PeerLinks } from '@tidemark/launcher';
 import { HistoryChecker } from '@tidemark/simulation';
+import { eventually } from '../../eventually.ts';
 import { AckWatch } from '../../../tools/chaos/ack-watch.ts';
 import { FaultLog, type Strike } from '../../../tools/chaos/fault-log.ts';
 import type { Fault, FaultContext } from '../../../tools/chaos/faults.ts';
 import { RecordedHistory } from '../../../tools/chaos/recorded-history.ts';
-import { eventually } from '../cluster.ts';
 import { cleanEnvironment } from '../start-server.ts';
 
 const MAIN = fileURLToPath(new URL('../../../tools/chaos/main.ts', import.meta.url));

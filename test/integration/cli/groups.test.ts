@@ -1,7 +1,7 @@
 // Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
 import { expect } from 'chai';
 import { Admin, connect, Consumer, Producer, QueueConsumer, UnrecoverableError } from '@tidemark/client';
-import { eventually } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
 describe('tidemark group and consume -g', function () {

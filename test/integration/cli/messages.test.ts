@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { Interruption, makeProgram, type CommandFailure } from '@tidemark/cli';
 import { Admin, Producer, QueueConsumer } from '@tidemark/client';
-import { eventually } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 interface Outcome {

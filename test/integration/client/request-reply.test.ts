@@ -1,7 +1,7 @@
 // Requests over topics, with a real server: workers of consumer groups and share groups reply.
 import { expect } from 'chai';
 import { Admin, Consumer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
-import { eventually } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 describe('requests and replies', function () {

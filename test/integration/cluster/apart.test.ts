@@ -3,7 +3,9 @@
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
 import { adminService, logService, quorumService } from '@tidemark/grpc';
-import { Cluster, eventually, figures, HASTY, type ClusterNode } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 
 const ACTIVE = 'this node is the active controller';
 
@@ -24,7 +26,7 @@ describe('three controllers and two separate brokers', function () {
         { id: 1, roles: 'broker' },
         { id: 2, roles: 'broker' },
       ],
-      settings: HASTY,
+      settings: FAST_FAILOVER,
     });
     controllers = cluster.nodes.filter(({ roles }) => roles === 'controller');
     brokers = cluster.nodes.filter(({ roles }) => roles === 'broker');

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { adminService } from '@tidemark/grpc';
 import type { DescribeQuorumResponseOutput } from '@tidemark/messages';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
 
 const MIB = 1024 * 1024;
 
@@ -28,7 +30,7 @@ describe('a controller that lost its disk', function () {
   before(async () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: HASTY,
+      settings: FAST_FAILOVER,
       hasHttp: true,
     });
   });
@@ -86,7 +88,7 @@ describe('a node that missed many metadata changes', function () {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: {
-        ...HASTY,
+        ...FAST_FAILOVER,
         'metadata.log.segment.bytes': `${MIB}`,
         'metadata.max.retention.bytes': `${MIB}`,
         'metadata.log.max.record.bytes.between.snapshots': `${MIB}`,

@@ -2,7 +2,8 @@
 // topics are created through all nodes. Every acknowledged topic must exist exactly once on all nodes.
 import { expect } from 'chai';
 import { adminService, clusterService, quorumService } from '@tidemark/grpc';
-import { Cluster, eventually, figures, type ClusterNode } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
+import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 
 const KILLS = 10;
 const TOPICS_A_KILL = 18;

@@ -3,8 +3,10 @@
 import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
 import { committed, StoryMember, type Call } from '../../../packages/broker/test/group-story.ts';
-import { Cluster, eventually, HASTY, type ClusterNode } from '../cluster.ts';
+import { Cluster, type ClusterNode } from '../cluster.ts';
 
 const GROUP = 'payments';
 const TOPIC = 'orders';
@@ -24,7 +26,7 @@ describe('consumer groups in a cluster', function () {
   before(async () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: { ...HASTY, 'group.initial.rebalance.delay.ms': '100' },
+      settings: { ...FAST_FAILOVER, 'group.initial.rebalance.delay.ms': '100' },
     });
     await cluster.admin().createTopic({ name: TOPIC, partitions: 4, replicationFactor: 3 });
   });

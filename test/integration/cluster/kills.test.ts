@@ -3,7 +3,8 @@
 import { expect } from 'chai';
 import { Producer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { Cluster, eventually, figures, type ClusterNode } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
+import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 
 const KILLS = 2;
 const PARTITIONS = 3;

@@ -3,7 +3,9 @@ import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { Interruption, makeProgram } from '@tidemark/cli';
 import { Consumer } from '@tidemark/client';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
 
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
@@ -13,7 +15,7 @@ describe('tidemark top and disk', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY });
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
   });
 
   afterEach(function () {

@@ -1,7 +1,9 @@
 // Typical tasks of a cluster operator: inspect it, send requests to any node, transfer the leadership, restart it node by node.
 import { expect } from 'chai';
 import { adminService, quorumService } from '@tidemark/grpc';
-import { Cluster, eventually, figures, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster, figures } from '../cluster.ts';
 
 const ACTIVE = 'this node is the active controller';
 const NOT_ACTIVE = 'this node is no longer the active controller';
@@ -12,7 +14,7 @@ describe('cluster operations', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY });
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
   });
 
   afterEach(function () {

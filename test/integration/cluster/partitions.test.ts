@@ -2,7 +2,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
 
 interface Explained {
   readonly topic: string;
@@ -25,7 +27,7 @@ describe('tidemark partition', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY });
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
     await eventually('a topic with three replicas', 20_000, async () => {
       const { code } = await cluster.cli([
         'topic',

@@ -2,7 +2,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Cluster, eventually, HASTY, type ClusterNode } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster, type ClusterNode } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';
 
 const settingsOf = ({ id, server }: ClusterNode): string[] =>
@@ -14,7 +16,7 @@ describe('a cluster that has lost two of three voters', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: HASTY });
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
   });
 
   afterEach(function () {

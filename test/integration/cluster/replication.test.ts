@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
 
 const ACKS = ['all', '1'] as const;
 const MINIMA = [1, 2, 3] as const;
@@ -27,7 +29,7 @@ describe('partitions with three replicas', function () {
 
   before(async () => {
     const brokers = [1, 2, 3].map((id) => ({ id, roles: 'broker' as const }));
-    const settings = { ...HASTY, 'replica.lag.time.max.ms': '3000' };
+    const settings = { ...FAST_FAILOVER, 'replica.lag.time.max.ms': '3000' };
     cluster = await Cluster.start({ nodes: [...brokers, { id: 10, roles: 'controller' }], settings });
     admin = cluster.admin(cluster.addresses(cluster.node(10)));
   });

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { transformSync } from 'esbuild';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { startCluster, type TestCluster } from '@tidemark/testing';
-import { eventually } from '../cluster.ts';
+import { eventually } from '../../eventually.ts';
 
 const SHOP = fileURLToPath(new URL('../../../examples/shop/shop.ts', import.meta.url));
 /** Removing the types here saves each process a loader, which would double its CPU time. */

@@ -4,7 +4,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Cluster, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { Cluster } from '../cluster.ts';
 import { CLI } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
@@ -30,7 +31,7 @@ describe('docs/operations/tasks.md', function () {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }, { id: 4, roles: 'broker' }],
       settings: {
-        ...HASTY,
+        ...FAST_FAILOVER,
         'authorizer.class.name': 'StandardAuthorizer',
         'super.users': 'User:ANONYMOUS',
         'group.initial.rebalance.delay.ms': '0',

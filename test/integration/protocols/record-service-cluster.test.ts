@@ -1,7 +1,9 @@
 // A client of RecordService is connected to one of three brokers, which finds the others.
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { Cluster, eventually, HASTY, type ClusterNode } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster, type ClusterNode } from '../cluster.ts';
 import { Member, producing, valuesOf } from './record-client.ts';
 
 const PARTITIONS = 3;
@@ -13,7 +15,7 @@ describe('RecordService in a cluster', function () {
 
   before(async () => {
     const settings = {
-      ...HASTY,
+      ...FAST_FAILOVER,
       'offsets.topic.num.partitions': '1',
     };
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });

@@ -6,9 +6,9 @@ import type { Client } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { adminService, groupService } from '@tidemark/grpc';
 import type { ConsumeJoin, ConsumeRecordsRequest } from '@tidemark/messages';
+import { eventually } from '../../eventually.ts';
 import { SecuredBroker, type Binding } from '../../../packages/broker/test/security-harness.ts';
 import { examples, isAvailable, processed } from '../../clients/examples.ts';
-import { eventually } from '../cluster.ts';
 import { Member, producing, valuesOf } from './record-client.ts';
 
 const SETTINGS = {

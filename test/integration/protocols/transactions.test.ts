@@ -2,7 +2,9 @@
 import { expect } from 'chai';
 import { Kafka, logLevel, type EachMessagePayload, type Producer } from 'kafkajs';
 import { PreparedTransactionEnded, Producer as TidemarkProducer } from '@tidemark/client';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
 
 const TOPICS = ['debits', 'credits'];
 const GROUP = 'clearing';
@@ -17,7 +19,7 @@ describe('transactions in a cluster', function () {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: {
-        ...HASTY,
+        ...FAST_FAILOVER,
         'group.initial.rebalance.delay.ms': '0',
         'offsets.topic.num.partitions': '3',
         'transaction.state.log.num.partitions': '3',

@@ -7,8 +7,8 @@ import { expect } from 'chai';
 import { Admin, Consumer, Producer } from '@tidemark/client';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial } from '@tidemark/net';
+import { eventually } from '../../eventually.ts';
 import { Authority, type Identity } from '../certificates.ts';
-import { eventually } from '../cluster.ts';
 import {
   runCommand,
   runInProcess,

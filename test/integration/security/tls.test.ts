@@ -11,10 +11,12 @@ import { Consumer, Producer } from '@tidemark/client';
 import type { NodeId } from '@tidemark/core';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial, type TlsFiles } from '@tidemark/net';
+import { FAST_FAILOVER } from '@tidemark/launcher';
+import { eventually } from '../../eventually.ts';
 import { TestBroker } from '../../../packages/broker/test/harness.ts';
 import { encodeHello, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
 import { Authority, type Identity } from '../certificates.ts';
-import { Cluster, eventually, HASTY } from '../cluster.ts';
+import { Cluster } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';
 
 const LOCAL = ['127.0.0.1', 'localhost'];
@@ -109,7 +111,7 @@ describe('a cluster with TLS', function () {
         settings: { 'ssl.keystore.location': certificate, 'ssl.keystore.key.location': key },
       })),
       settings: {
-        ...HASTY,
+        ...FAST_FAILOVER,
         'listener.security.protocol.map': 'CLIENT:SSL,PEER:SSL',
         'ssl.truststore.location': authority.file,
         'ssl.client.auth': 'required',

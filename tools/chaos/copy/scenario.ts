@@ -15,7 +15,8 @@ import {
 } from '@tidemark/harness';
 import { PeerLinks } from '@tidemark/launcher';
 import { SimPrng } from '@tidemark/simulation';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { faults, type FaultContext } from '../faults.ts';
 import { notInSync } from '../in-sync.ts';
 import { profileOf } from '../profile.ts';

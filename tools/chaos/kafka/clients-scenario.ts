@@ -9,7 +9,8 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { fullIsr } from '../in-sync.ts';
 import { ClientProcess, PARTITIONS } from './client-process.ts';
 import { clients as known, install } from './clients.ts';

@@ -14,7 +14,8 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { fullIsr } from '../in-sync.ts';
 import { install, wordCount } from './clients.ts';
 

@@ -9,7 +9,8 @@ import {
   type OptionValues,
   type Verdict,
 } from '@tidemark/harness';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 
 const PARTITIONS = 4;
 const SENT_TOGETHER = 20_000;

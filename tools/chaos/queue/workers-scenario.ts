@@ -6,7 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer } from '@tidemark/client';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';
 import { SimPrng } from '@tidemark/simulation';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { ended, startWorker } from '../worker-process.ts';
 import { costMs, drawJob, type QueueJob } from './jobs.ts';
 

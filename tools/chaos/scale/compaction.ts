@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Consumer, Producer, type Receipt } from '@tidemark/client';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';
-import { Cluster, eventually } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { runCommand } from '../../../test/integration/start-server.ts';
 
 const TOPIC = 'state';

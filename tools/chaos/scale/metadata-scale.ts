@@ -8,7 +8,8 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { clusterService } from '@tidemark/grpc';
 import { defineScenario, option, type OptionValues } from '@tidemark/harness';
-import { Cluster, eventually, type ClusterNode } from '../../../test/integration/cluster.ts';
+import { eventually } from '../../../test/eventually.ts';
+import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts';
 
 const TOPICS_A_REQUEST = 10;
 const PARTITIONS_A_TOPIC = 100;

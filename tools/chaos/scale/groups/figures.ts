@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Consumer, Producer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
 import { defineScenario, option, type OptionValues } from '@tidemark/harness';
-import { Cluster, eventually, figures, type ClusterNode } from '../../../../test/integration/cluster.ts';
+import { eventually } from '../../../../test/eventually.ts';
+import { Cluster, figures, type ClusterNode } from '../../../../test/integration/cluster.ts';
 
 const say = (text: string): void =>
   void process.stdout.write(`${text}  (load ${loadavg()[0]!.toFixed(1)})\n`);

@@ -7,7 +7,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Producer } from '@tidemark/client';
 import { defineScenario, option, type OptionValues, type Verdict } from '@tidemark/harness';
-import { Cluster, eventually } from '../../../../test/integration/cluster.ts';
+import { eventually } from '../../../../test/eventually.ts';
+import { Cluster } from '../../../../test/integration/cluster.ts';
 import { MemberProcess } from './member-process.ts';
 
 const TOPIC = 'jobs';
