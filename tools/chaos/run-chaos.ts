@@ -131,6 +131,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const made = chosen.filter((fault) => fault.skipped?.(context()) === undefined);
     if (made.length === 0) throw new Error(`no fault is possible: ${skipped.join('; ')}`);
 
+    // On a busy machine, the start of the clients can push a replica out of sync.
+    await inSync(admin, history);
     const log = new FaultLog({ history, watch, silentMs: SILENT_MS, say });
     const sync = new InSyncWatch(admin, history);
     let round: Fault[] = [];
