@@ -40,6 +40,8 @@ const NODE_OPTIONS = mocha['node-option'].map((option) => `--${option}`);
 const SIMULATED_TIME = { nodeOptions: ['--max-semi-space-size=64'], timeoutMs: 120_000 };
 /** With this condition, `@tidemark/cli/command` is the result of `bundle-command.js`. */
 const REAL_TIME = { nodeOptions: ['--conditions=@tidemark/bundle'], timeoutMs: mocha.timeout };
+/** These tests wait for about half of the time, so two processes and one simulation fill two cores. With more, timeouts can expire. */
+const REAL_TIME_PROCESSES = 2;
 
 /** The last line of the output for a file. */
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
@@ -101,8 +103,7 @@ async function fastTests() {
 }
 
 /**
- * Tests in real time wait for about half of the time, so three of them and one simulation fill two cores. With more processes their timeouts
- * would expire. When they are done, a second process simulates.
+ * A process whose queue is empty makes room for one that helps with the other queue.
  * @param {readonly string[]} patterns
  */
 async function allTests(patterns) {
@@ -111,10 +112,11 @@ async function allTests(patterns) {
   const simulated = files.filter((file) => onSimulatedTime.has(file));
   const real = files.filter((file) => !onSimulatedTime.has(file));
   const bundled = promisify(execFile)(process.execPath, ['tools/build/bundle-command.js']);
-  const inRealTime = Array.from({ length: 3 }, () => bundled.then(() => work(REAL_TIME, () => real.shift())));
+  const workInRealTime = () => bundled.then(() => work(REAL_TIME, () => real.shift()));
+  const inRealTime = Array.from({ length: REAL_TIME_PROCESSES }, workInRealTime);
   await Promise.all([
     ...inRealTime,
-    work(SIMULATED_TIME, () => simulated.shift()),
+    work(SIMULATED_TIME, () => simulated.shift()).then(workInRealTime),
     Promise.race(inRealTime).then(() => work(SIMULATED_TIME, () => simulated.pop())),
   ]);
 }
