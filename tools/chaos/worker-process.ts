@@ -4,6 +4,9 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
+/** Copied before the harness replaces TMPDIR. tsx keeps its cache there, and without it a worker needs seconds longer to start. */
+export const WORKER_ENVIRONMENT = { ...process.env };
+
 /** `stderr` is a file descriptor, or `inherit`. The worker's stdin ends with this process. */
 export function startWorker(
   file: URL,
@@ -12,7 +15,10 @@ export function startWorker(
   onLine: (line: string) => void,
 ): ChildProcess {
   const options = ['--import=tsx', '--conditions=@tidemark/source', fileURLToPath(file)];
-  const child = spawn(process.execPath, [...options, ...args], { stdio: ['pipe', 'pipe', stderr] });
+  const child = spawn(process.execPath, [...options, ...args], {
+    env: WORKER_ENVIRONMENT,
+    stdio: ['pipe', 'pipe', stderr],
+  });
   createInterface({ input: child.stdout! }).on('line', onLine);
   return child;
 }

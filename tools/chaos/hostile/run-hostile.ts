@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Admin, Producer } from '@tidemark/client';
 import { Channel, logService } from '@tidemark/grpc';
+import { WORKER_ENVIRONMENT } from '../worker-process.ts';
 import { batchOf } from '../../../packages/broker/test/harness.ts';
 import { Authority } from '../../../test/integration/certificates.ts';
 import {
@@ -91,6 +92,7 @@ export class HostileRun {
       await producer.send({ topic: 'backlog', value: Buffer.alloc(MIB - 1000) });
     await producer.close();
     const attacker = fork(ATTACKER, {
+      env: WORKER_ENVIRONMENT,
       execArgv: ['--import=tsx', '--conditions=@tidemark/source'],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });

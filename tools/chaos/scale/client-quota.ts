@@ -9,6 +9,7 @@ import { Admin, Producer } from '@tidemark/client';
 import { Channel, logService } from '@tidemark/grpc';
 import { defineScenario, option, type OptionValues, type Verdict } from '@tidemark/harness';
 import type { ProduceStreamResponseOutput } from '@tidemark/messages';
+import { WORKER_ENVIRONMENT } from '../worker-process.ts';
 import { batchOf } from '../../../packages/broker/test/harness.ts';
 import { startServer } from '../../../test/integration/start-server.ts';
 
@@ -44,6 +45,7 @@ async function run({ seconds }: Options): Promise<Verdict> {
 
   async function flooder(clientId: string, forMs: number): Promise<number> {
     const child = fork(fileURLToPath(import.meta.url), [clientId, server.address, `${forMs}`], {
+      env: WORKER_ENVIRONMENT,
       execArgv: ['--import=tsx', '--conditions=@tidemark/source'],
     });
     const [acked] = (await once(child, 'message')) as [number];

@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { WORKER_ENVIRONMENT } from '../../worker-process.ts';
 
 const PROGRAM = fileURLToPath(new URL('./member.ts', import.meta.url));
 
@@ -32,7 +33,7 @@ export class MemberProcess {
         ...['--import', 'tsx', PROGRAM, addresses.join(','), groupId, topic, strategy],
         ...[`${msPerRecord}`, `${sessionTimeoutMs}`, name],
       ],
-      { stdio: ['ignore', 'pipe', 'inherit'] },
+      { env: WORKER_ENVIRONMENT, stdio: ['ignore', 'pipe', 'inherit'] },
     );
     createInterface({ input: this.#child.stdout! }).on('line', (line) => {
       const [kind, ...rest] = line.split(' ');

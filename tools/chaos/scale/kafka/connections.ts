@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Admin } from '@tidemark/client';
 import { defineScenario, option, processUsage, type OptionValues, type Verdict } from '@tidemark/harness';
+import { WORKER_ENVIRONMENT } from '../../worker-process.ts';
 import { batchOf } from '../../../../packages/broker/test/harness.ts';
 import { listGroups, produce } from '../../../../packages/kafka/src/generated/apis.ts';
 import { RawClient } from '../../../../packages/kafka/test/raw-client.ts';
@@ -58,6 +59,7 @@ async function run(values: Options): Promise<Verdict> {
   ]);
   await admin.close();
   const clients = fork(fileURLToPath(new URL('clients.ts', import.meta.url)), {
+    env: WORKER_ENVIRONMENT,
     execArgv: ['--import=tsx', '--conditions=@tidemark/source'],
   });
 
