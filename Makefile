@@ -10,6 +10,10 @@ TSX := node --import=tsx --conditions=@tidemark/source
 # Only the command line sets these. Some systems have NAME in the environment.
 NAME :=
 ARGS :=
+# make would ignore a misspelled variable.
+KNOWN := NAME ARGS SEEDS FROM EVENTS JOBS MINUTES SEED
+UNKNOWN := $(filter-out $(KNOWN),$(foreach each,$(.VARIABLES),$(if $(findstring command,$(origin $(each))),$(each))))
+$(if $(UNKNOWN),$(error Unknown variable $(UNKNOWN). Use one of $(KNOWN). Other options go in ARGS, see `make help`))
 
 help:
 	@awk -F ':.* ## ' '/^[a-z-]+:.* ## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
