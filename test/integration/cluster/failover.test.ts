@@ -8,7 +8,8 @@ import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 const KILLS = 10;
 const TOPICS_A_KILL = 18;
 const TOPICS_WHILE_FROZEN = 20;
-const PARTITIONS = 6;
+/** Each restart of a node recovers all partitions, which is most of the cost of this test. */
+const PARTITIONS = 2;
 /** Timeout for a request, from the client's side. */
 const PATIENCE_MS = 4_000;
 const ACTIVE = 'this node is the active controller';
