@@ -147,6 +147,7 @@ export const layers = {
     libraries: ['@opentelemetry/api'],
   },
   gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
+  operations: { kind: 'edge', imports: ['core', 'config', 'async', 'grpc', 'client'], libraries: ['yaml'] },
   broker: {
     kind: 'edge',
     imports: [
@@ -176,7 +177,7 @@ export const layers = {
   launcher: { kind: 'edge', imports: [], libraries: [] },
   cli: {
     kind: 'edge',
-    imports: ['core', 'config', 'async', 'client', 'broker', 'launcher'],
+    imports: ['core', 'config', 'record', 'async', 'client', 'operations', 'broker', 'launcher'],
     libraries: ['commander', 'picocolors', 'yaml'],
   },
   testing: { kind: 'edge', imports: ['launcher'], libraries: [] },

@@ -1,5 +1,5 @@
 // Converts a command's options into client options, and provides an admin client that is always closed.
-import { Admin, type AdminOptions, type ClientOptions, type TopicDescription } from '@tidemark/client';
+import { Admin, type AdminOptions, type ClientOptions } from '@tidemark/client';
 import {
   adminConfigs,
   consumerConfigs,
@@ -8,7 +8,9 @@ import {
   suggestionFor,
   type ConfigKeys,
 } from '@tidemark/config';
-import type { ClusterSettings } from './command-context.ts';
+import type { ClientConfig, OperationContext } from '@tidemark/operations';
+import { answerTimeoutMs } from './broker-answers.ts';
+import type { ClusterSettings, CommandContext } from './command-context.ts';
 import { usageFailure } from './exit.ts';
 
 /** Name of the commands in `tidemark top`, quotas and logs, unless the user sets another one. */
@@ -19,14 +21,15 @@ function firstContact({ patient, timeoutMs }: ClusterSettings): Readonly<Record<
   return { 'bootstrap.timeout.ms': patient ? timeoutMs : 0 };
 }
 
-/** `config` contains the settings from the command's own flags. `-X` overrides them. */
+/** `config` contains the settings from the command's own flags. `-X` overrides them, but not `required`. */
 export function clientOptions(
   cluster: ClusterSettings,
   config: Readonly<Record<string, string | number | boolean>>,
+  required: ClientConfig = {},
 ): ClientOptions {
   return {
     brokers: cluster.brokers,
-    config: { ...CLIENT_ID, ...firstContact(cluster), ...config, ...cluster.clientConfig },
+    config: { ...CLIENT_ID, ...firstContact(cluster), ...config, ...cluster.clientConfig, ...required },
   };
 }
 
@@ -95,23 +98,28 @@ export async function withAdmin<T>(cluster: ClusterSettings, body: (admin: Admin
   }
 }
 
-/**
- * Describes these topics, or all topics, with every change that was acknowledged before. Plans need this: a broker that lags behind would
- * show replicas and leaders from before the last command.
- */
-export async function currentTopics(
-  admin: Admin,
-  names: readonly string[] = [],
-): Promise<readonly TopicDescription[]> {
-  const { metadataOffset, stale } = await admin.describeCluster();
-  const options = stale === undefined ? { minMetadataOffset: metadataOffset } : {};
-  return names.length === 0 ? admin.listTopics(options) : admin.describeTopics(names, options);
-}
-
 /** Returns the topic's partitions. Fails immediately if the topic does not exist, while a producer would wait for it. */
 export function requireTopic(cluster: ClusterSettings, name: string): Promise<readonly number[]> {
   return withAdmin(cluster, async (admin) => {
     const topic = await admin.describeTopic(name);
     return topic.partitions.map(({ partition }) => partition);
   });
+}
+
+/** Like `withAdmin`, for operations that also read or write records. */
+export function withOperations<T>(
+  { cluster, interruption }: CommandContext,
+  body: (operation: OperationContext) => Promise<T>,
+): Promise<T> {
+  return withAdmin(cluster, (admin) =>
+    body({
+      admin,
+      // Ctrl-C ends the process at once until an operation uses the signal.
+      get signal() {
+        return interruption.signal;
+      },
+      brokerTimeoutMs: answerTimeoutMs(cluster),
+      clientOptions: (defaults, required) => clientOptions(cluster, defaults, required),
+    }),
+  );
 }

@@ -1,9 +1,10 @@
 // The context of a command: streams, settings (flag > environment > default) and the interruption signal. Commands never use `process`
 // directly, so that tests can provide their own streams.
 import type { Readable, Writable } from 'node:stream';
+import type { OffsetSpec } from '@tidemark/operations';
 import { usageFailure } from './exit.ts';
 import type { Interruption } from './interruption.ts';
-import { assumedZone, parseOffsetSpec, type OffsetSpec } from './offset-spec.ts';
+import { assumedZone, parseOffsetSpec } from './offset-spec.ts';
 import type { OutputFormat } from './output/report.ts';
 
 export interface CommandIo {

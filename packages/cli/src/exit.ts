@@ -2,6 +2,7 @@
 // `run-command-line.ts` prints both. `toCommandFailure` converts all other errors.
 import type { BrokersUnreachable } from '@tidemark/client';
 import { TidemarkError, type ErrorName } from '@tidemark/core';
+import { adviceFor, isOperationError } from './operation-hints.ts';
 
 /** Scripts depend on these values, so they must not change. */
 export const exitCodes = { ok: 0, failure: 1, usage: 2, unhealthy: 3, notFound: 4 } as const;
@@ -95,6 +96,15 @@ function hintOf(error: TidemarkError): string | undefined {
 /** Converts an error into an exit code, message and hint. The original error is kept as the cause. */
 export function toCommandFailure(error: unknown): CommandFailure {
   if (error instanceof CommandFailure) return error;
+  if (isOperationError(error)) {
+    const { exit, hint } = adviceFor(error.problem);
+    // A failed resend only adds to the message of its cause.
+    const advice =
+      error.problem.type === 'resend-failed'
+        ? toCommandFailure(error.cause)
+        : { exitCode: exitCodes[exit], hint };
+    return new CommandFailure(error.message, { exitCode: advice.exitCode, hint: advice.hint, cause: error });
+  }
   if (error instanceof TidemarkError) {
     const exitCode = usageErrors.has(error.error)
       ? exitCodes.usage

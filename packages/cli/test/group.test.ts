@@ -1,17 +1,18 @@
 // Tests the output of group commands: explanations, lag and planned offset changes. Also tests options that are rejected before connecting.
 import { expect } from 'chai';
 import type { Admin, CommittedOffset, GroupInfo, GroupMemberInfo } from '@tidemark/client';
-import { parseTopicSelector } from '../src/partition-selection.ts';
 import { TidemarkError } from '@tidemark/core';
 import {
+  formatPartitions,
   groupRows,
   groupSituation,
+  GroupWatch,
   topicLags,
   type GroupSituation,
-} from '../src/commands/group/group-situation.ts';
-import { GroupWatch, lineView, screenView } from '../src/commands/group/group-watch.ts';
+} from '@tidemark/operations';
 import { explainGroup, explanationView, groupView } from '../src/commands/group/group-view.ts';
-import { partitionRanges } from '../src/output/partition-list.ts';
+import { lineView, screenView } from '../src/commands/group/group-watch.ts';
+import { parseTopicSelector } from '../src/partition-selection.ts';
 
 const NOW = 1_700_000_000_000;
 
@@ -226,7 +227,7 @@ orders          1          -   25   20  two
 
   it('combines partitions into ranges', () => {
     const places = [3, 0, 1, 7, 2].map((partition) => ({ topic: 'orders', partition }));
-    expect(partitionRanges([...places, { topic: 'a', partition: 1 }])).to.equal('a 1; orders 0-3,7');
+    expect(formatPartitions([...places, { topic: 'a', partition: 1 }])).to.equal('a 1; orders 0-3,7');
   });
 
   it('accepts TOPIC and TOPIC:PARTITION as selectors', () => {

@@ -1,6 +1,7 @@
 // Tests the syntax of positions and how they resolve to offsets in a partition.
 import { expect } from 'chai';
-import { CommandFailure, parseOffsetSpec, startingOffset } from '@tidemark/cli';
+import { CommandFailure, parseOffsetSpec } from '@tidemark/cli';
+import { startingOffset } from '@tidemark/operations';
 
 const NOW = Date.UTC(2026, 5, 1);
 const range = { startOffset: 10, endOffset: 50 };

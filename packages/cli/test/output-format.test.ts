@@ -1,7 +1,8 @@
 // Tests the format language of `consume -f` and the default JSON output.
 import { expect } from 'chai';
+import { ByteSink, CommandFailure, compileOutputFormat, writeJson } from '@tidemark/cli';
+import type { RecordView } from '@tidemark/operations';
 import fc from 'fast-check';
-import { ByteSink, CommandFailure, compileOutputFormat, writeJson, type RecordView } from '@tidemark/cli';
 
 const record = (over: Partial<RecordView> = {}): RecordView => ({
   topic: 'orders',

@@ -1,6 +1,7 @@
 // Tests the shared output functions: tables, JSON, YAML and quantities.
 import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
+import { parseManifest } from '@tidemark/operations';
 import { terminalSize } from '../src/command-context.ts';
 import {
   formatBytes,
@@ -194,5 +195,26 @@ describe('progress output', () => {
     line.update('read', 10, 1, 2_000);
     line.clear();
     expect(asked.written).to.deep.equal(['read 10 records, 1 B, 5/s\n']);
+  });
+});
+
+describe('an exported manifest', () => {
+  it('is read back unchanged', async () => {
+    const manifest = {
+      topics: [{ name: 'orders', partitions: 3, replicas: 3, configs: { 'retention.ms': '60000' } }],
+      acls: [
+        {
+          resourceType: 'topic',
+          resourceName: 'orders',
+          patternType: 'literal',
+          principal: 'User:ann',
+          host: '*',
+          operation: 'write',
+          permission: 'allow',
+        },
+      ],
+      quotas: [{ user: 'ann', values: { producer_byte_rate: 1000 } }],
+    };
+    expect(await parseManifest(toYaml(manifest), 'cluster.yaml')).to.deep.equal(manifest);
   });
 });

@@ -1,13 +1,13 @@
 // `tidemark cluster rebalance`: the plan shows every leader that changes, and nothing changes before the user has agreed.
+import { Readable, Writable } from 'node:stream';
+import { expect } from 'chai';
 import type { Admin, PartitionMove } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { expect } from 'chai';
-import { Readable, Writable } from 'node:stream';
+import { balanceLeaderPlan, leaderChanges } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
 import { rebalanceLeaders } from '../src/commands/partition/rebalance-leaders.ts';
+import type { RunOptions } from '../src/commands/partition/run-moves.ts';
 import { Interruption } from '../src/interruption.ts';
-import { balanceLeaderPlan, leaderChanges } from '../src/moves/leader-plan.ts';
-import type { RunOptions } from '../src/moves/run-moves.ts';
 
 class Text extends Writable {
   text = '';

@@ -1,6 +1,5 @@
 // `produce` must be able to read the JSON output of `consume` and to create identical records.
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   ByteSink,
   CommandFailure,
@@ -11,8 +10,9 @@ import {
   RecordSplitter,
   writeJson,
   type ParsedRecord,
-  type RecordView,
 } from '@tidemark/cli';
+import type { RecordView } from '@tidemark/operations';
+import fc from 'fast-check';
 
 const MAX_BYTES = 100_000;
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
+import type { RecordView } from '@tidemark/operations';
 import { compileFilter } from '../src/format/record-filter.ts';
-import type { RecordView } from '../src/format/output-format.ts';
 
 const record: RecordView = {
   topic: 'orders',

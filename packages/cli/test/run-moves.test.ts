@@ -1,12 +1,12 @@
 // Tests partition moves: progress reports and cleanup when a move succeeds, is rejected or is cancelled.
+import { Readable, Writable } from 'node:stream';
+import { expect } from 'chai';
 import type { Admin, ConfigAlteration, PartitionMove, TopicDescription } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { expect } from 'chai';
-import { Readable, Writable } from 'node:stream';
+import { beginReassignment, type SizedPartition } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
-import { beginReassignment } from '../src/commands/partition/reassign.ts';
+import { runMoves, type RunOptions } from '../src/commands/partition/run-moves.ts';
 import { Interruption } from '../src/interruption.ts';
-import { runMoves, type RunOptions, type SizedPartition } from '../src/moves/run-moves.ts';
 
 class Text extends Writable {
   text = '';

@@ -2,11 +2,7 @@
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import {
-  unstablePartitions,
-  type OpenTransaction,
-  type UnstablePartition,
-} from '../src/commands/transaction/unstable-partitions.ts';
+import { unstablePartitions, type OpenTransaction, type UnstablePartition } from '@tidemark/operations';
 import { transactionSteps, waitTexts } from '../src/commands/transaction/unstable-view.ts';
 
 const NOW = 1_700_000_000_000;

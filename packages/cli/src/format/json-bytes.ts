@@ -1,12 +1,8 @@
 // Converts record contents to JSON and back without loss: keys, values and headers with arbitrary bytes, null and empty values, and the
 // order and repeated names of headers. `consume` writes this format and `produce` reads it.
 import { decodeUtf8Strict } from '@tidemark/core';
+import type { HeaderView } from '@tidemark/operations';
 import { objectMembers } from './json-members.ts';
-
-export interface HeaderView {
-  readonly key: string;
-  readonly value: Uint8Array | null;
-}
 
 const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 

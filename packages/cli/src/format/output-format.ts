@@ -1,21 +1,10 @@
 // The format language of `consume -f`. A format is compiled once and then writes each record to a ByteSink. Without `-f`, each record is a
 // line of JSON, which `produce -i json` can read (see `json-bytes.ts`).
+import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
 import type { ByteSink } from './byte-sink.ts';
-import { bytesMember, bytesToJson, headersToJson, type HeaderView } from './json-bytes.ts';
+import { bytesMember, bytesToJson, headersToJson } from './json-bytes.ts';
 import { describeField, parsePattern } from './pattern.ts';
-
-/** One record, as the formats see it. */
-export interface RecordView {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-  /** Milliseconds since the Unix epoch. */
-  readonly timestampMs: number;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers: readonly HeaderView[];
-}
 
 export type RecordWriter = (record: RecordView, sink: ByteSink) => void;
 

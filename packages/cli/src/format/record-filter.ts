@@ -1,7 +1,7 @@
 // The conditions of `consume --filter`: FIELD OPERATOR TEXT, compiled once. Values are compared as text. A missing field or a value that is
 // not JSON never matches `=` or `~`.
+import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
-import type { RecordView } from './output-format.ts';
 
 export type RecordFilter = (record: RecordView) => boolean;
 

@@ -1,5 +1,6 @@
 // Shows progress on stderr: on a terminal as one line that is rewritten in place, otherwise as a line per second if `--progress` is set.
 // The caller passes the time, so that tests do not have to wait.
+import type { CommandContext } from '../command-context.ts';
 import { formatBytes, formatCount } from './quantity.ts';
 
 export interface ProgressSink {
@@ -42,4 +43,9 @@ export class ProgressLine {
     if (this.#dirty) this.#sink.write(CLEAR);
     this.#dirty = false;
   }
+}
+
+export function progressLine({ io: { stderr }, progress }: CommandContext): ProgressLine {
+  const sink = { isTerminal: stderr.isTTY === true, write: (text: string) => void stderr.write(text) };
+  return new ProgressLine(sink, { forced: progress, nowMs: performance.now() });
 }

@@ -10,9 +10,10 @@ import {
   type CommandIo,
   type CommandRun,
 } from '../command-context.ts';
-import { CommandFailure } from '../exit.ts';
+import { CommandFailure, toCommandFailure } from '../exit.ts';
 import { commandConfig, tlsSettings } from '../command-config.ts';
 import type { Interruption } from '../interruption.ts';
+import { isOperationError } from '../operation-hints.ts';
 import { parseBytes, parseCount, parseDurationMs } from '../output/quantity.ts';
 import { outputFormats, type OutputFormat } from '../output/report.ts';
 
@@ -159,6 +160,11 @@ export function runs<Options extends object>(
     const run = await load();
     const given = makeContext(host, options);
     const context = usesCluster ? await (await import('../slow-dns.ts')).withDnsAllowance(given) : given;
-    host.setExitCode((await run(context, command.args, options)) ?? 0);
+    try {
+      host.setExitCode((await run(context, command.args, options)) ?? 0);
+    } catch (error) {
+      // `TIDEMARK_DEBUG` prints the stack, which must lead to the operation.
+      throw isOperationError(error) ? Object.assign(toCommandFailure(error), { stack: error.stack }) : error;
+    }
   });
 }

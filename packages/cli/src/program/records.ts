@@ -1,8 +1,9 @@
 // Declares `tidemark produce`, `tidemark consume` and `tidemark verify`.
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander';
+import type { Acknowledgement } from '../commands/records/record-printer.ts';
 import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
 
-export const ACKNOWLEDGEMENTS = ['accept', 'release', 'fail', 'reject'] as const;
+const ACKNOWLEDGEMENTS: readonly Acknowledgement[] = ['accept', 'release', 'fail', 'reject'];
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 function ignoreOption(): Option {

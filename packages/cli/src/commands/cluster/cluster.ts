@@ -1,11 +1,12 @@
 // Implements `tidemark cluster info`, `health` and `unregister`.
 import { TidemarkError } from '@tidemark/core';
+import { healthWithDrained } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type ClusterSettings, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure } from '../../exit.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
 import { clusterView, healthView } from './cluster-view.ts';
-import { healthWithDrained, watchHealth } from './health-watch.ts';
+import { watchHealth } from './health-watch.ts';
 
 /** Default timeout for status commands, in ms. Long enough for an election, which takes 1 to 2 s. `--timeout` overrides it. */
 const LOOK_MS = 5_000;

@@ -1,8 +1,8 @@
 // Implements `tidemark cluster health -w`: prints the cluster's health whenever it changes, until Ctrl-C. If the cluster does not respond,
 // this is reported as a change, and the command continues.
-import type { Admin, ClusterHealth } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
 import { setTimeout } from 'node:timers/promises';
+import { TidemarkError } from '@tidemark/core';
+import { healthWithDrained, type HealthWithDrained } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
@@ -10,26 +10,6 @@ import { renderDocument } from '../../output/report.ts';
 import { healthView } from './cluster-view.ts';
 
 const LOOK_EVERY_MS = 1_000;
-
-interface HealthWithDrained extends ClusterHealth {
-  /** Brokers that an operator has drained. They are no problem, but easily forgotten. */
-  readonly drainedBrokers: readonly number[];
-}
-
-export async function healthWithDrained(admin: Admin, timeoutMs: number): Promise<HealthWithDrained> {
-  const [health, nodes] = await Promise.all([
-    admin.clusterHealth({ timeoutMs }),
-    admin.describeCluster({ timeoutMs, allowStale: true }).then(
-      (cluster) => cluster.nodes,
-      (error: unknown) => {
-        // The health is worth showing without this note.
-        if (error instanceof TidemarkError) return [];
-        throw error;
-      },
-    ),
-  ]);
-  return { ...health, drainedBrokers: nodes.filter(({ drained }) => drained).map(({ id }) => id) };
-}
 
 interface Look {
   /** Changes only if the visible state changes. */

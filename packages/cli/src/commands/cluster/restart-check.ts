@@ -1,15 +1,12 @@
 // Implements `tidemark cluster can-restart`: shows which nodes can be stopped now, or waits until they can. For rolling restarts and upgrades,
 // by hand or from a script. Contract: it waits only for conditions that can change by themselves, says which, and ends by `--timeout`.
-import { BrokersUnreachable, explainPartition, type Admin } from '@tidemark/client';
-import { hostLookup, MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
-import { once } from 'node:events';
-import { setTimeout } from 'node:timers/promises';
+import { MAX_TIMER_MS } from '@tidemark/core';
+import { awaitRestartable, checkRestart, nodesOf, type RestartRow } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { lookTimeoutMs } from './cluster.ts';
-import { restartRows, type RestartRow } from './restart-rules.ts';
 
 interface RestartOptions {
   readonly wait?: boolean;
@@ -18,10 +15,6 @@ interface RestartOptions {
 
 /** Returns the rows of the nodes in question. `timeoutMs` applies to each request. */
 export type CheckNodes = (timeoutMs: number) => Promise<readonly RestartRow[]>;
-
-const CHECK_EVERY_MS = 1_000;
-
-const nodesOf = ({ nodeId, hostNodeIds = [nodeId] }: RestartRow): readonly number[] => hostNodeIds;
 
 const columns: readonly Column<RestartRow>[] = [
   { header: 'node', cell: (row) => `${nodesOf(row).join()}${row.isController ? '*' : ''}` },
@@ -40,7 +33,7 @@ export async function canRestart(
   }
   const rows = await withAdmin(context.cluster, (admin) => {
     const check: CheckNodes = async (timeoutMs) => {
-      const all = await currentRows(admin, timeoutMs, allowUnavailable);
+      const all = await checkRestart(admin, timeoutMs, allowUnavailable);
       const chosen = all.filter((row) => name === undefined || nodesOf(row).includes(Number(name)));
       if (chosen.length > 0) return chosen;
       throw usageFailure(`there is no node ${name ?? ''}`, 'list the nodes with `tidemark cluster info`');
@@ -60,18 +53,6 @@ export async function canRestart(
   return rows.length > 0 && rows.every((row) => row.canRestart) ? undefined : exitCodes.unhealthy;
 }
 
-async function currentRows(
-  admin: Admin,
-  timeoutMs: number,
-  allowUnavailable: boolean,
-): Promise<readonly RestartRow[]> {
-  const { nodes } = await admin.describeCluster({ timeoutMs });
-  const situations = await admin.describePartitions([], { timeoutMs });
-  const quorum = await admin.describeQuorum({ timeoutMs });
-  const nodeIds = nodes.map(({ id }) => id);
-  return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
-}
-
 /**
  * Returns the last rows when all nodes can be restarted, when waiting cannot help, or after Ctrl-C. Throws a failure with exit code 3 after
  * `--timeout`.
@@ -82,27 +63,11 @@ export async function waitForRestart(
 ): Promise<readonly RestartRow[]> {
   const deadline = cluster.patient ? [AbortSignal.timeout(Math.min(cluster.timeoutMs, MAX_TIMER_MS))] : [];
   const signal = AbortSignal.any([interruption.signal, ...deadline]);
-  const aborted = once(signal, 'abort').then(() => undefined);
   // `--timeout` is for the whole wait. One frozen broker must not use it up.
   const requestMs = lookTimeoutMs({ ...cluster, patient: false });
-  let rows: readonly RestartRow[] = [];
-  let awaited = 'the cluster has not responded';
-  for (let shown = ''; !signal.aborted; shown = awaited) {
-    const found = await Promise.race([check(requestMs).catch(retriableError), aborted]);
-    if (found === undefined) break;
-    if (found instanceof TidemarkError) [rows, awaited] = [[], found.message];
-    else {
-      rows = found;
-      const blocked = rows.filter((row) => !row.canRestart);
-      if (blocked.length === 0 || blocked.some((row) => row.isPermanent)) return rows;
-      awaited = blocked
-        .map((row) => `without node ${nodesOf(row).join()}, ${row.reasons.join('; ')}`)
-        .join('; ');
-    }
-    if (awaited !== shown) io.stderr.write(`waiting: ${awaited}\n`);
-    await Promise.race([setTimeout(CHECK_EVERY_MS), aborted]);
-  }
-  if (deadline[0]?.aborted !== true) return rows;
+  const onWaiting = (reason: string) => io.stderr.write(`waiting: ${reason}\n`);
+  const { rows, awaited } = await awaitRestartable(() => check(requestMs), { signal, onWaiting });
+  if (awaited === undefined || deadline[0]?.aborted !== true) return rows;
   throw new CommandFailure(
     `a restart is still not safe after ${cluster.timeoutMs} ms (--timeout): ${awaited}`,
     {
@@ -110,12 +75,4 @@ export async function waitForRestart(
       hint: 'find the cause with `tidemark cluster health`',
     },
   );
-}
-
-/** A node may be restarting, so the next check tries again. Throws all other errors. */
-function retriableError(error: unknown): TidemarkError {
-  const isWrongAddress =
-    error instanceof BrokersUnreachable && error.addresses.every(({ state }) => state === 'mismatch');
-  if (error instanceof TidemarkError && error.retriable && !isWrongAddress) return error;
-  throw error;
 }

@@ -1,32 +1,21 @@
 // Implements `tidemark dlq list` and `tidemark dlq show`.
-import { withAdmin } from '../../cluster-access.ts';
+import {
+  deadLetterTopics,
+  findDeadLetter,
+  latestDeadLetters,
+  type DeadLetterTopic,
+  type LetterRow,
+} from '@tidemark/operations';
+import { withAdmin, withOperations } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
-import { CommandFailure, exitCodes } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { nameOf, partitionRanges, type RecordName } from '../../partition-selection.ts';
-import { deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
-import { openCheck } from './open-dead-letters.ts';
-
-interface TopicRow {
-  readonly groupId: string;
-  readonly topic: string;
-  /** Of all groups that use the topic. */
-  readonly records: number;
-}
-
-type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordName };
-/** `isOpen`: neither resent nor discarded. Undefined if the brokers cannot tell. */
-type LetterRow = Omit<Letter, 'copy'> & {
-  readonly isTopicDeleted: boolean;
-  readonly isOpen?: boolean | undefined;
-};
 
 const recordText = ({ origin, isTopicDeleted }: LetterRow): string =>
   isTopicDeleted ? `${origin} (deleted topic)` : origin;
 
-const topicColumns: readonly Column<TopicRow>[] = [
+const topicColumns: readonly Column<DeadLetterTopic>[] = [
   { header: 'group', cell: ({ groupId }) => groupId },
   { header: 'topic', cell: ({ topic }) => topic },
   { header: 'records', cell: ({ records }) => records, align: 'right' },
@@ -46,66 +35,16 @@ export async function listDeadLetters(
   { num }: { readonly num: number },
 ): Promise<undefined> {
   if (groupId === undefined) return listTopics(context);
-  let rows: Letter[] = [];
-  let count = 0;
-  await readDeadLetters(context, groupId, ({ copy: { topic, partition, offset }, ...letter }) => {
-    count += 1;
-    rows.push({ ...letter, copy: { topic, partition, offset } });
-    if (rows.length >= 2 * num) rows = latest(rows, num);
-  });
-  const shown = await withStates(context, groupId, latest(rows, num));
+  const { letters: shown, count } = await withOperations(context, (operation) =>
+    latestDeadLetters(operation, groupId, num),
+  );
   await print(context, shown, letterColumns);
   if (count > shown.length) context.io.stderr.write(`the last ${shown.length} of ${count}; more with -n\n`);
   return undefined;
 }
 
-function withStates(
-  context: CommandContext,
-  groupId: string,
-  letters: readonly Letter[],
-): Promise<readonly LetterRow[]> {
-  return withAdmin(context.cluster, async (admin) => {
-    const isDeleted = await deletedTopicCheck(
-      admin,
-      letters.map(({ origin }) => origin),
-    );
-    const isOpen = await openCheck(
-      admin,
-      groupId,
-      letters.map(({ copy }) => copy),
-    );
-    return letters.map(({ copy, ...letter }) => ({
-      ...letter,
-      isTopicDeleted: isDeleted(letter),
-      isOpen: isOpen?.(copy),
-    }));
-  });
-}
-
-const latest = (rows: readonly Letter[], num: number): Letter[] =>
-  [...rows].sort((one, other) => one.timestampMs - other.timestampMs).slice(-num);
-
 async function listTopics(context: CommandContext): Promise<undefined> {
-  const rows = await withAdmin(context.cluster, async (admin): Promise<readonly TopicRow[]> => {
-    const { groups } = await admin.listGroups();
-    const groupIds = groups.filter(({ type }) => type === 'share').map((each) => each.groupId);
-    const topics = await admin.deadLetters.topics(groupIds);
-    const used = new Set(topics.filter((topic) => topic !== undefined));
-    const described = used.size === 0 ? [] : await admin.describeTopics([...used]);
-    const partitions = described.flatMap(({ name: topic, partitions: all }) =>
-      all.map(({ partition }) => ({ topic, partition })),
-    );
-    const ranges = await partitionRanges(admin, partitions);
-    const recordsIn = (topic: string): number =>
-      partitions
-        .filter((each) => each.topic === topic)
-        .map((each) => ranges.get(nameOf(each)))
-        .reduce((sum, range) => sum + (range === undefined ? 0 : range.endOffset - range.startOffset), 0);
-    return groupIds.flatMap((groupId, at) => {
-      const topic = topics[at];
-      return topic === undefined ? [] : [{ groupId, topic, records: recordsIn(topic) }];
-    });
-  });
+  const rows = await withAdmin(context.cluster, deadLetterTopics);
   await print(context, rows, topicColumns);
   return undefined;
 }
@@ -114,25 +53,14 @@ export async function showDeadLetter(
   context: CommandContext,
   [groupId, origin]: readonly string[],
 ): Promise<undefined> {
-  const isDeleted = await withAdmin(context.cluster, (admin) => deletedTopicCheck(admin, [origin!]));
-  let found: DeadLetter | undefined;
-  await readDeadLetters(context, groupId!, (letter) => {
-    // A record of the current topic takes precedence.
-    if (letter.origin === origin && (found === undefined || isDeleted(found) || !isDeleted(letter)))
-      found = letter;
-  });
-  if (found === undefined) {
-    throw new CommandFailure(`group ${groupId} has no dead letter of record ${origin}`, {
-      exitCode: exitCodes.notFound,
-      hint: `list them with \`tidemark dlq list ${groupId}\``,
-    });
-  }
-  const { copy, ...letter } = found;
+  const { copy, ...letter } = await withOperations(context, (operation) =>
+    findDeadLetter(operation, groupId!, origin!),
+  );
   const sink = new ByteSink();
   const { topic, partition, offset, timestampMs, keyBytes: key, valueBytes: value, headers } = copy;
   writeJson({ topic, partition, offset, timestampMs, key, value, headers }, sink);
   const text = Buffer.from(sink.take()).toString();
-  const document = { ...letter, isTopicDeleted: isDeleted(letter), copy: JSON.parse(text) as object };
+  const document = { ...letter, copy: JSON.parse(text) as object };
   const fields = (): readonly string[] => [
     renderFields([
       ['record', recordText(document)],

@@ -3,67 +3,12 @@
 // document per line. If the coordinator moves or does not respond, this is reported as a change, and the command continues.
 import type { Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
+import { groupSituation, GroupWatch, type GroupLook, type GroupRates } from '@tidemark/operations';
 import { terminalSize, type CommandContext } from '../../command-context.ts';
 import { formatCount } from '../../output/quantity.ts';
 import { renderDocument } from '../../output/report.ts';
-import { groupChanges, groupRates, type GroupChange, type GroupRates } from './group-changes.ts';
-import { groupSituation, type GroupSituation } from './group-situation.ts';
-import { explainGroup, groupView, memberTable } from './group-view.ts';
 import { isOnScreen, timeOf, watch } from '../watch.ts';
-
-export interface GroupLook {
-  readonly atMs: number;
-  readonly group: GroupSituation;
-  /** Undefined for the first update. */
-  readonly rates: GroupRates | undefined;
-  readonly changes: readonly GroupChange[];
-}
-
-/** Maximum number of changes shown on the screen. */
-const REMEMBERED = 12;
-
-/** Compares each observation of a group with the previous one. */
-export class GroupWatch {
-  #last: { readonly atMs: number; readonly group: GroupSituation } | undefined;
-  #isSilent = false;
-  #remembered: { readonly atMs: number; readonly text: string }[] = [];
-
-  get isBegun(): boolean {
-    return this.#last !== undefined;
-  }
-
-  /** The latest changes, oldest first. */
-  get remembered(): readonly { readonly atMs: number; readonly text: string }[] {
-    return this.#remembered;
-  }
-
-  seen(group: GroupSituation, atMs: number): GroupLook {
-    const last = this.#last;
-    const changes: GroupChange[] = last === undefined ? [] : [...groupChanges(last.group, group)];
-    if (this.#isSilent) changes.unshift({ type: 'answers-again', text: 'the coordinator responds again' });
-    this.#isSilent = false;
-    const rates = last === undefined ? undefined : groupRates(last.group, group, atMs - last.atMs);
-    this.#last = { atMs, group };
-    this.#remember(changes, atMs);
-    return { atMs, group, rates, changes };
-  }
-
-  /** Returns the last known state with a note that the coordinator does not respond. Undefined if nothing is known yet. */
-  unanswered({ message }: TidemarkError, atMs: number): GroupLook | undefined {
-    if (this.#last === undefined) return undefined;
-    const changes: GroupChange[] = this.#isSilent
-      ? []
-      : [{ type: 'no-answer', text: `no response: ${message}` }];
-    this.#isSilent = true;
-    this.#remember(changes, atMs);
-    return { atMs, group: this.#last.group, rates: undefined, changes };
-  }
-
-  #remember(changes: readonly GroupChange[], atMs: number): void {
-    this.#remembered.push(...changes.map(({ text }) => ({ atMs, text })));
-    this.#remembered = this.#remembered.slice(-REMEMBERED);
-  }
-}
+import { explainGroup, groupView, memberTable } from './group-view.ts';
 
 export async function watchGroups(
   context: CommandContext,

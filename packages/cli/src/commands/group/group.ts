@@ -1,12 +1,10 @@
 // Implements `tidemark group ...`: shows groups with their lag and rebalances, and deletes groups.
-import type { Admin, GroupInfo } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
+import { groupOverview, groupSituation, inspectGroup } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
-import { CommandFailure, exitCodes } from '../../exit.ts';
+import { exitCodes } from '../../exit.ts';
 import { renderDocument, renderList } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
-import { groupSituation, topicLags } from './group-situation.ts';
 import {
   explainGroup,
   explanationView,
@@ -15,25 +13,13 @@ import {
   listColumns,
   type LagRow,
 } from './group-view.ts';
-import { pausedDeadLetters } from './paused-dead-letters.ts';
 
 export async function listGroups(
   context: CommandContext,
   _: readonly string[],
   { state }: { readonly state?: readonly string[] },
 ): Promise<number | undefined> {
-  const { rows, incomplete } = await withAdmin(context.cluster, async (admin) => {
-    const found = await admin.listGroups(state ?? []);
-    const ids = found.groups.map(({ groupId }) => groupId);
-    const totals = new Map<string, number>();
-    for (const { groupId, lag } of await topicLags(admin, ids)) {
-      totals.set(groupId, (totals.get(groupId) ?? 0) + lag);
-    }
-    return {
-      incomplete: found.incomplete,
-      rows: found.groups.map((group) => ({ ...group, totalLag: totals.get(group.groupId) ?? -1 })),
-    };
-  });
+  const { rows, incomplete } = await withAdmin(context.cluster, (admin) => groupOverview(admin, state));
   await write(context.io.stdout, renderList(context.output ?? 'table', rows, listColumns));
   for (const { brokerId, error } of incomplete) {
     context.io.stderr.write(`groups of broker ${brokerId} may be missing: ${error.message}\n`);
@@ -54,11 +40,7 @@ export async function describeGroup(
   const texts = await withAdmin(context.cluster, async (admin) => {
     const found: string[] = [];
     for (const groupId of groupIds) {
-      const situation = await groupSituation(admin, groupId);
-      const group =
-        situation.type === 'share'
-          ? { ...situation, pausedDeadLetters: await pausedDeadLetters(admin, groupId, situation.partitions) }
-          : situation;
+      const group = await inspectGroup(admin, groupId);
       found.push(
         renderDocument(context.output ?? 'table', group, (wide) => groupView(group, wide, Date.now())),
       );
@@ -122,29 +104,4 @@ export async function deleteGroups(
   const hint = isMissing ? 'tidemark group list' : `tidemark group describe ${failed[0]!.groupId}`;
   context.io.stderr.write(`${failed.length} of ${outcomes.length} were not deleted; see \`${hint}\`\n`);
   return isMissing ? exitCodes.notFound : exitCodes.failure;
-}
-
-/** Undefined if the group does not exist. */
-export async function findGroup(admin: Admin, groupId: string): Promise<GroupInfo | undefined> {
-  try {
-    return await admin.describeGroup(groupId);
-  } catch (error) {
-    if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return undefined;
-    throw error;
-  }
-}
-
-/** Throws if the group has members, because offsets can be changed from outside only while it has none. */
-export async function requireNoMembers(admin: Admin, groupId: string): Promise<void> {
-  const members = (await findGroup(admin, groupId))?.members ?? [];
-  if (members.length === 0) return;
-  const { memberName } = await import('./group-view.ts');
-  const names = members.map(memberName);
-  const shown = names.length > 5 ? [...names.slice(0, 5), `${names.length - 5} more`] : names;
-  throw new CommandFailure(
-    `group ${groupId} has members: ${shown.join(', ')}; only they commit its offsets`,
-    {
-      hint: `stop them, and check with \`tidemark group describe ${groupId}\``,
-    },
-  );
 }

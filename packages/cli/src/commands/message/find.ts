@@ -1,13 +1,11 @@
 // Implements `tidemark message find`: prints the records of a topic with a key, a header or a name. The brokers search only the
 // partitions and offsets that can contain them.
-import { Consumer } from '@tidemark/client';
-import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
+import { noRecordAt, readRecord, topicSpans, type RecordName } from '@tidemark/operations';
+import { requireTopic, withAdmin, withOperations } from '../../cluster-access.ts';
 import { readPosition, type CommandContext } from '../../command-context.ts';
-import type { RecordName } from '../../partition-selection.ts';
 import { RecordOutput, styleOf, type Style } from '../records/record-output.ts';
-import { resolveSpans, type RangeOptions, type Span } from '../records/record-range.ts';
+import { reportDeleted } from '../records/record-range.ts';
 import { notFound } from './not-found.ts';
-import { noRecordAt, readRecord } from './one-record.ts';
 import {
   partitionsToSearch,
   placeName,
@@ -29,11 +27,12 @@ export async function findRecords(
     from: readPosition(context, options.from),
     to: options.to === undefined ? undefined : readPosition(context, options.to),
     stopsAtEnd: true,
+    onDeleted: reportDeleted(context),
   };
   const { topic, selectors } = search;
   const all = await requireTopic(context.cluster, topic);
   const chosen = partitionsToSearch(search, options, all);
-  const spans = await spansOf(context, topic, chosen, range);
+  const spans = await withOperations(context, (operation) => topicSpans(operation, topic, chosen, range));
   const output = new RecordOutput(context, style);
   const { num: maxRecords = Infinity } = options;
   const searched = await withAdmin(context.cluster, (admin) =>
@@ -50,25 +49,10 @@ export async function findRecords(
   return undefined;
 }
 
-async function spansOf(
-  context: CommandContext,
-  topic: string,
-  partitions: readonly number[],
-  range: RangeOptions,
-): Promise<readonly Span[]> {
-  const consumer = new Consumer(clientOptions(context.cluster, { 'auto.offset.reset': 'none' }));
-  try {
-    const places = partitions.map((partition) => ({ topic, partition }));
-    return await resolveSpans(context, consumer, places, range);
-  } finally {
-    await consumer.close();
-  }
-}
-
 const OTHERS = 'to search the others, too: --all-partitions';
 
 async function printOne(context: CommandContext, name: RecordName, style: Style): Promise<undefined> {
-  const found = await readRecord(context, name);
+  const found = await withOperations(context, (operation) => readRecord(operation, name));
   if (found === undefined) throw noRecordAt(name);
   const output = new RecordOutput(context, style);
   output.add(found.record);

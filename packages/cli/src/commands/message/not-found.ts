@@ -1,11 +1,10 @@
 // The error of `tidemark message find` if there is no match: what was searched, and why records may be missing.
+import { deletionNote, type SearchedPart, type Span } from '@tidemark/operations';
+import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes } from '../../exit.ts';
 import { formatBytes, formatCount } from '../../output/quantity.ts';
-import type { Span } from '../records/record-range.ts';
-import { deletionNote } from './deleted-records.ts';
 import { placeName, type RecordSearch } from './record-search.ts';
-import type { SearchedPart } from './search-spans.ts';
 
 export interface Searched extends SearchedPart {
   readonly spans: readonly Span[];
@@ -30,7 +29,9 @@ export async function notFound(
     ? 'the range has no records'
     : `${formatCount(searchedRecords)} records searched${skipped}`;
   const deleted =
-    cut.length === 0 ? '' : `. Earlier records were deleted: ${await deletionNote(cluster, cut)}`;
+    cut.length === 0
+      ? ''
+      : `. Earlier records were deleted: ${await withAdmin(cluster, (admin) => deletionNote(admin, cut))}`;
   return new CommandFailure(`no record ${condition} in ${place}: ${among}${deleted}`, {
     exitCode: exitCodes.notFound,
     hint: isPartial

@@ -1,8 +1,9 @@
 // What `tidemark message find` searches for, from its options, and in which partitions. Pure functions.
 import { partitionForKey } from '@tidemark/client';
+import { nameOf, searchSelectors, type RecordName } from '@tidemark/operations';
 import { parseAssignment } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
-import { nameOf, parseRecordName, type RecordName } from '../../partition-selection.ts';
+import { parseRecordName } from '../../partition-selection.ts';
 import { choosePartitions } from '../records/record-range.ts';
 
 export interface FindOptions {
@@ -49,17 +50,9 @@ export function recordSearch(topic: string | undefined, options: FindOptions): R
     topic,
     key: key === undefined ? undefined : Buffer.from(key),
     condition: `with ${conditions.join(' and ')}`,
-    selectors: [
-      // The name of the key in JMS.
-      ...(key === undefined ? [] : [`JMSXGroupID = ${quoted(key, "'")}`]),
-      ...headers.map(([name, value]) => `${quoted(name, '"')} = ${quoted(value, "'")}`),
-      ...(selector === undefined ? [] : [selector]),
-    ],
+    selectors: searchSelectors(key, headers, selector),
   };
 }
-
-const quoted = (text: string, quote: string): string =>
-  `${quote}${text.replaceAll(quote, quote + quote)}${quote}`;
 
 const EXAMPLE = 'e.g. tidemark message find orders --key alice';
 const OTHER_CONDITIONS = ['key', 'header', 'selector', 'to', 'partition', 'allPartitions'] as const;

@@ -1,33 +1,14 @@
 // Formats the path of a record as text. Pure functions.
-import { isoTime, type RecordView } from '../../format/output-format.ts';
+import type {
+  ConsumerGroupProgress,
+  GroupProgress,
+  RecordTrace,
+  RecordTransaction,
+  RecordView,
+  ShareGroupProgress,
+} from '@tidemark/operations';
+import { isoTime } from '../../format/output-format.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
-import type { RecordName } from '../../partition-selection.ts';
-import type { ConsumerGroupProgress, GroupProgress, ShareGroupProgress } from './group-progress.ts';
-import type { RecordTransaction } from './transaction-outcome.ts';
-
-export interface RecordTrace extends RecordName {
-  readonly timestampMs: number;
-  readonly timestampType: 'CreateTime' | 'LogAppendTime';
-  readonly highWatermark: number;
-  /** Epoch of the leader that has appended the record. */
-  readonly leaderEpoch: number;
-  /** Undefined if the producer is not idempotent. */
-  readonly producer:
-    | { readonly producerId: number; readonly producerEpoch: number; readonly sequence: number }
-    | undefined;
-  readonly transaction: RecordTransaction | undefined;
-  /** Set if the record is a request that expects a reply, or a reply. */
-  readonly exchange:
-    | { readonly kind: 'request'; readonly replyTopic: string; readonly expiresAtMs: number | undefined }
-    | { readonly kind: 'reply' }
-    | undefined;
-  readonly replicas: readonly {
-    readonly brokerId: number;
-    readonly inSync: boolean;
-    readonly hasRecord: boolean;
-  }[];
-  readonly groups: readonly GroupProgress[];
-}
 
 export function traceSections(
   trace: RecordTrace,

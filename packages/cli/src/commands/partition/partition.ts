@@ -1,18 +1,24 @@
 // Implements `tidemark partition ...`: lists and explains unhealthy partitions, moves replicas and elects leaders.
-import { explainPartition, type Admin, type PartitionExplanation } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
+import { explainPartition, type PartitionExplanation } from '@tidemark/client';
+import {
+  blockedReads,
+  diagnosePartition,
+  electPartitionLeader,
+  nameOf,
+  noSuchPartition,
+  placedPartitions,
+} from '@tidemark/operations';
+import { answerTimeoutMs } from '../../broker-answers.ts';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
-import { parseBrokerIds } from '../../moves/reassignment-plan.ts';
-import { exitCodeOf, placedPartitions, runMoves, type RunOptions } from '../../moves/run-moves.ts';
 import { renderDocument, renderList } from '../../output/report.ts';
+import { parseBrokerIds } from '../../partition-selection.ts';
 import { lookTimeoutMs } from '../cluster/cluster.ts';
 import { confirm } from '../confirmation.ts';
-import { unstablePartitions, type UnstablePartition } from '../transaction/unstable-partitions.ts';
 import { transactionSteps, waitTexts } from '../transaction/unstable-view.ts';
-import { nameOf, noSuchPartition } from '../../partition-selection.ts';
 import { explanationView, partitionColumns } from './partition-view.ts';
+import { exitCodeOf, runMoves, type RunOptions } from './run-moves.ts';
 
 interface ListOptions {
   readonly underReplicated?: boolean;
@@ -56,24 +62,11 @@ export async function listPartitions(
   return filters.length > 0 && rows.length > 0 ? exitCodes.unhealthy : undefined;
 }
 
-/** The partition, if an open transaction blocks consumers with `isolation.level=read_committed`. */
-async function blockedReads(
-  admin: Admin,
-  { topic, partition, highWatermark }: PartitionExplanation,
-): Promise<readonly UnstablePartition[]> {
-  // Without a responding leader, the request would only time out.
-  if (highWatermark?.fromLeader !== true) return [];
-  return unstablePartitions(admin, [{ topic, partition, highWatermark: highWatermark.offset }]);
-}
-
 export async function explain(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   const { topic, partition } = parsePartitionName(name!);
   const timeoutMs = lookTimeoutMs(context.cluster);
   const { explanation, blocked } = await withAdmin(context.cluster, async (admin) => {
-    const situations = await admin.describePartitions([topic], { timeoutMs });
-    const situation = situations.find((each) => each.partition === partition);
-    if (situation === undefined) throw noSuchPartition(topic, partition, situations.length);
-    const found = explainPartition(situation);
+    const found = await diagnosePartition(admin, { topic, partition }, timeoutMs);
     return { explanation: found, blocked: await blockedReads(admin, found) };
   });
   const document = { ...explanation, blocked, next: [...explanation.next, ...transactionSteps(blocked)] };
@@ -95,7 +88,7 @@ export async function movePartition(
   const { topic, partition } = parsePartitionName(name!);
   const replicas = parseBrokerIds(to, '--to');
   return withAdmin(context.cluster, async (admin) => {
-    const places = await placedPartitions(context, admin, [topic]);
+    const places = await placedPartitions(admin, answerTimeoutMs(context.cluster), [topic]);
     const place = places.find((each) => each.partition === partition);
     if (place === undefined) throw noSuchPartition(topic, partition, places.length);
     const isThere = place.replicas.join() === replicas.join();
@@ -146,18 +139,12 @@ export async function electLeader(
   const timeoutMs = lookTimeoutMs(context.cluster);
   const leaderId = await withAdmin(context.cluster, async (admin) => {
     if (isUnclean && options.yes !== true) {
-      const situations = await admin.describePartitions([topic], { timeoutMs });
-      const situation = situations.find((each) => each.partition === partition);
-      if (situation === undefined) throw noSuchPartition(topic, partition, situations.length);
-      const chosen = explainPartition(situation).candidates.find(({ available }) => available);
+      const { candidates } = await diagnosePartition(admin, { topic, partition }, timeoutMs);
+      const chosen = candidates.find(({ available }) => available);
       const loss = chosen === undefined ? '' : `Broker ${chosen.brokerId} ${chosen.loss.text}. `;
       await confirm(context, `${loss}Run an unclean election for ${name}?`);
     }
-    const [outcome] = await admin.electLeaders(isUnclean ? 'unclean' : 'preferred', [{ topic, partition }]);
-    if (outcome === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the answer is empty');
-    if (outcome.error !== undefined && outcome.error.error !== 'ELECTION_NOT_NEEDED') throw outcome.error;
-    const found = await admin.describeTopic(topic);
-    return found.partitions.find((each) => each.partition === partition)?.leaderId ?? -1;
+    return electPartitionLeader(admin, { topic, partition }, isUnclean ? 'unclean' : 'preferred');
   });
   const document = { topic, partition, leaderId };
   await write(

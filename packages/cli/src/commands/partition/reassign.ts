@@ -1,23 +1,27 @@
 // Implements `tidemark reassign ...`: reassigns partitions with files in Kafka's format.
-import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client';
+import type { PartitionOutcome } from '@tidemark/client';
 import { hostLookup } from '@tidemark/core';
-import { currentTopics, withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
-import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
-import { chunks, openInput } from '../../input-stream.ts';
-import { renderDocument, renderTable, type Column } from '../../output/report.ts';
-import { nameOf } from '../../partition-selection.ts';
 import {
-  parseBrokerIds,
+  beginReassignment,
+  cancelMoves,
+  currentAssignment,
+  nameOf,
   parseReassignment,
   proposeReassignment,
   reassignmentFile,
-  throttleOf,
-  type PlacedPartition,
+  removeThrottle,
+  verifyReassignment,
+  type MoveRow,
   type PlannedPartition,
-} from '../../moves/reassignment-plan.ts';
-import { removeThrottle, setThrottle } from '../../moves/reassignment-throttle.ts';
-import { watchMoves } from '../../moves/run-moves.ts';
+  type ReassignmentOptions,
+} from '@tidemark/operations';
+import { withAdmin } from '../../cluster-access.ts';
+import { write, type CommandContext } from '../../command-context.ts';
+import { exitCodes, usageFailure } from '../../exit.ts';
+import { chunks, openInput } from '../../input-stream.ts';
+import { renderDocument, renderTable, type Column } from '../../output/report.ts';
+import { parseBrokerIds } from '../../partition-selection.ts';
+import { watchMoves } from './run-moves.ts';
 
 const MAX_FILE_BYTES = 64 * 1_024 * 1_024;
 
@@ -36,22 +40,6 @@ async function readPlan(
   return parseReassignment(Buffer.concat(parts).toString('utf8'), source);
 }
 
-async function placesOf(admin: Admin, topics: readonly string[]): Promise<readonly PlacedPartition[]> {
-  const found = await currentTopics(admin, [...new Set(topics)]);
-  return found.flatMap(({ name, partitions, error }) => {
-    if (error !== undefined) throw error;
-    return partitions.map(({ partition, replicas, addingReplicas }) => ({
-      topic: name,
-      partition,
-      replicas,
-      addingReplicas,
-    }));
-  });
-}
-
-const countOf = ({ length }: readonly unknown[]): string =>
-  length === 1 ? '1 partition is' : `${length} partitions are`;
-
 /**
  * Always prints JSON, regardless of `-o`, because the output is the input for `apply`. `--current` prints the current assignment, which can
  * be used to revert a reassignment.
@@ -65,17 +53,12 @@ export async function planReassignment(
     throw usageFailure('no brokers are given', 'give --to 1,2,3, or --current');
   const brokerIds = to === undefined ? [] : parseBrokerIds(to, '--to');
   const plan = await withAdmin(context.cluster, async (admin) => {
-    const places = await placesOf(admin, topics);
+    const places = await currentAssignment(admin, topics);
     if (current) return places;
     return proposeReassignment(places, brokerIds, hostLookup((await admin.describeCluster()).nodes));
   });
   await write(context.io.stdout, `${JSON.stringify(reassignmentFile(plan), null, 2)}\n`);
   return undefined;
-}
-
-interface MoveRow extends PlannedPartition {
-  readonly status: string;
-  readonly message?: string;
 }
 
 const moveColumns: readonly Column<MoveRow>[] = [
@@ -108,47 +91,10 @@ function rowsOf(
   });
 }
 
-interface ApplyOptions {
-  /** In bytes per second. */
-  readonly throttle?: number | undefined;
-  readonly additional?: boolean;
-}
-
-/** If no move begins, removes the throttle again. */
-export async function beginReassignment(
-  admin: Admin,
-  plan: readonly PlannedPartition[],
-  { throttle: rate, additional = false }: ApplyOptions,
-): Promise<{ readonly outcomes: readonly PartitionOutcome[]; readonly throttle: string }> {
-  const ongoing = await admin.listPartitionReassignments();
-  if (ongoing.length > 0 && !additional) {
-    throw new CommandFailure(`${countOf(ongoing)} already being moved`, {
-      hint: 'list them with `tidemark reassign status`, or add these moves with --additional',
-    });
-  }
-  const topics = [...new Set(plan.map(({ topic }) => topic))];
-  const places = await placesOf(admin, topics);
-  const moves = plan.map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas }));
-  if (rate === undefined) return { outcomes: await admin.reassignPartitions(moves), throttle: '' };
-  let hasBegun = false;
-  try {
-    // Set the throttle before the reassignment, so that it applies from the start.
-    const throttle = await setThrottle(admin, throttleOf(places, plan), rate);
-    const outcomes = await admin.reassignPartitions(moves);
-    hasBegun = outcomes.some(({ error }) => error === undefined);
-    return { outcomes, throttle: hasBegun ? throttle : '' };
-  } finally {
-    // Moves in progress keep their throttle. They may include these, if the response was lost.
-    if (!hasBegun && (await admin.listPartitionReassignments()).length === 0) {
-      await removeThrottle(admin, topics);
-    }
-  }
-}
-
 export async function applyReassignment(
   context: CommandContext,
   [path]: readonly string[],
-  options: ApplyOptions,
+  options: ReassignmentOptions,
 ): Promise<undefined> {
   const plan = await readPlan(context, path);
   if (options.throttle !== undefined && options.throttle < 1)
@@ -182,43 +128,11 @@ export async function reassignmentStatus(
   if (wait && !(await waitForMoves(context, preserveThrottles))) return exitCodes.unhealthy;
   if (path === undefined) return showOngoing(context);
   const plan = await readPlan(context, path);
-  const { rows, throttle } = await withAdmin(context.cluster, async (admin) => {
-    const topics = [...new Set(plan.map(({ topic }) => topic))];
-    const ongoing = await admin.listPartitionReassignments();
-    const places = await placesOf(admin, topics);
-    const moving = new Map(ongoing.map((move) => [nameOf(move), move]));
-    const now = new Map(places.map((place) => [nameOf(place), place]));
-    return {
-      rows: plan.map((each) => ({
-        ...each,
-        ...statusOf(each, moving.get(nameOf(each)), now.get(nameOf(each))),
-      })),
-      throttle:
-        ongoing.length > 0
-          ? `throttles were not removed: ${countOf(ongoing)} being moved`
-          : preserveThrottles
-            ? 'throttles were not removed'
-            : await removeThrottle(admin, topics),
-    };
-  });
+  const { rows, throttle } = await withAdmin(context.cluster, (admin) =>
+    verifyReassignment(admin, plan, { preserveThrottles }),
+  );
   await show(context, rows, throttle);
   return rows.every(({ status }) => status === 'complete') ? undefined : exitCodes.unhealthy;
-}
-
-function statusOf(
-  { replicas }: PlannedPartition,
-  move: OngoingMove | undefined,
-  place: PlacedPartition | undefined,
-): { readonly status: string; readonly message?: string } {
-  if (move !== undefined) {
-    return { status: 'moving', message: `adding ${move.addingReplicas.join(',') || '-'}` };
-  }
-  if (place === undefined) return { status: 'missing', message: 'the partition does not exist' };
-  if (place.replicas.join() === replicas.join()) return { status: 'complete' };
-  return {
-    status: 'different',
-    message: `the partition is not being moved, and its replicas are ${place.replicas.join(',')}`,
-  };
 }
 
 /** Returns false if the command was interrupted. */
@@ -252,22 +166,9 @@ export async function cancelReassignment(
   { preserveThrottles = false }: { readonly preserveThrottles?: boolean },
 ): Promise<undefined> {
   const plan = await readPlan(context, path);
-  const { moving, outcomes, throttle } = await withAdmin(context.cluster, async (admin) => {
-    const ongoing = await admin.listPartitionReassignments();
-    const names = new Set(ongoing.map(nameOf));
-    const found = plan.filter((each) => names.has(nameOf(each)));
-    const taken = found.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
-    const results = taken.length === 0 ? [] : await admin.reassignPartitions(taken);
-    const topics = [...new Set(plan.map(({ topic }) => topic))];
-    const failed = results.some(({ error }) => error !== undefined);
-    const others = ongoing.length - found.length;
-    const keeps = preserveThrottles || failed || others > 0;
-    return {
-      moving: found,
-      outcomes: results,
-      throttle: keeps ? 'throttles were not removed' : await removeThrottle(admin, topics),
-    };
-  });
+  const { moving, outcomes, throttle } = await withAdmin(context.cluster, (admin) =>
+    cancelMoves(admin, plan, { preserveThrottles }),
+  );
   await show(context, rowsOf(moving, outcomes, 'cancelled'), throttle);
   const refused = outcomes.find(({ error }) => error !== undefined)?.error;
   if (refused !== undefined) throw refused;

@@ -1,15 +1,11 @@
 // Balances leaders: shows which partitions get another leader, asks once, changes the order of their replicas, and elects the preferred
 // leaders. No data is copied.
-import type { Admin, PartitionOutcome, TopicPartition } from '@tidemark/client';
-import { setTimeout } from 'node:timers/promises';
-import { currentTopics } from '../../cluster-access.ts';
+import type { Admin } from '@tidemark/client';
+import { changeLeaders, nameOf, planLeaders, requireNoMoves, type LeaderChange } from '@tidemark/operations';
 import { write, type CommandContext } from '../../command-context.ts';
-import { balanceLeaderPlan, leaderChanges, type LeaderChange } from '../../moves/leader-plan.ts';
-import { targetReplicas } from '../../moves/reassignment-plan.ts';
-import { requireNoMoves, startMoves, type RunOptions } from '../../moves/run-moves.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
-import { nameOf } from '../../partition-selection.ts';
+import type { RunOptions } from './run-moves.ts';
 
 const leaderName = (id: number): string => (id < 0 ? 'none' : `${id}`);
 
@@ -25,10 +21,6 @@ const columns: readonly Column<LeaderChange>[] = [
   { header: 'replicas', cell: ({ from }) => from.join(',') },
   { header: 'new replicas', cell: ({ to }) => to.join(',') },
 ];
-
-/** How long to wait for preferred leaders that are not in sync yet, for example after a restart, in ms. */
-const IN_SYNC_MS = 10_000;
-const LOOK_EVERY_MS = 200;
 
 /** Returns true if all planned leaders were elected, or if there was nothing to do. */
 export async function rebalanceLeaders(
@@ -63,14 +55,8 @@ export async function rebalanceLeaders(
       elected.length > 0 ? `Change ${what}?` : `Change the preferred leader of ${changes.length} partitions?`,
     );
   }
-  const { refused } = await startMoves(
-    admin,
-    reordered.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
-    context.interruption.signal,
-  );
-  if (refused !== undefined) throw refused;
+  const failed = await changeLeaders(admin, changes, context.interruption.signal);
   if (elected.length === 0) return true;
-  const failed = await elect(context, admin, elected);
   if (failed.length > 0) {
     const [first] = failed;
     stderr.write(
@@ -80,43 +66,4 @@ export async function rebalanceLeaders(
   }
   stderr.write(`changed ${what}\n`);
   return true;
-}
-
-interface LeaderPlan {
-  readonly changes: readonly LeaderChange[];
-  readonly fenced: readonly number[];
-}
-
-async function planLeaders(admin: Admin): Promise<LeaderPlan> {
-  const { nodes } = await admin.describeCluster();
-  const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
-  const fenced = new Set(nodes.filter((node) => node.fenced).map(({ id }) => id));
-  const states = {
-    isDrained: (id: number): boolean => drained.has(id),
-    isFenced: (id: number): boolean => fenced.has(id),
-  };
-  const partitions = (await currentTopics(admin)).flatMap(({ name: topic, partitions: found }) =>
-    found.map((each) => ({ ...each, topic, replicas: targetReplicas(each) })),
-  );
-  const changes = leaderChanges(partitions, balanceLeaderPlan(partitions, states), states);
-  return { changes, fenced: [...fenced] };
-}
-
-/** Elects the preferred leaders. Returns the elections that failed. Waits a while for replicas that are not in sync. */
-async function elect(
-  { interruption }: CommandContext,
-  admin: Admin,
-  changes: readonly LeaderChange[],
-): Promise<readonly PartitionOutcome[]> {
-  let open: readonly TopicPartition[] = changes.map(({ topic, partition }) => ({ topic, partition }));
-  for (let waitedMs = 0; ; waitedMs += LOOK_EVERY_MS) {
-    const outcomes = await admin.electLeaders('preferred', open);
-    const failed = outcomes.filter(
-      ({ error }) => error !== undefined && error.error !== 'ELECTION_NOT_NEEDED',
-    );
-    const isWorthWaiting = failed.some(({ error }) => error!.error === 'PREFERRED_LEADER_NOT_AVAILABLE');
-    if (!isWorthWaiting || waitedMs >= IN_SYNC_MS || interruption.requested) return failed;
-    open = failed.map(({ topic, partition }) => ({ topic, partition }));
-    await setTimeout(LOOK_EVERY_MS);
-  }
 }

@@ -1,5 +1,6 @@
 // Implements `tidemark queue jobs`, `find`, `cancel`, `resend` and `discard`.
 import { jobStates, type JobState, type StoredJob } from '@tidemark/client';
+import { closeDeadJobs, recordName, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
@@ -7,9 +8,8 @@ import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
-import { parseRecordName, type RecordName } from '../../partition-selection.ts';
+import { parseRecordName } from '../../partition-selection.ts';
 import { confirm } from '../confirmation.ts';
-import { requireQueue } from './require-queue.ts';
 
 interface ListOptions {
   readonly state?: JobState;
@@ -22,8 +22,6 @@ interface CloseOptions {
   readonly yes?: boolean;
   readonly id?: readonly string[];
 }
-
-const recordName = ({ topic, partition, offset }: RecordName): string => `${topic}:${partition}:${offset}`;
 
 /** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
 export function jobRow({ id, state, attempts, worker, lastError, ageMs, dueAt, record }: StoredJob) {
@@ -158,22 +156,9 @@ async function closeJobs(
     parseRecordName(name, `for the ID of a job, use --id; or ${hint}`),
   );
   if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
-  const notOpen: string[] = [];
-  const count = await withAdmin(context.cluster, async (admin) => {
-    await requireQueue(admin, queue);
-    if (all) return admin.jobs.closeAll(queue, action);
-    let closed = 0;
-    for (const record of locations) {
-      if (await admin.jobs.close(queue, action, { record })) closed++;
-      else notOpen.push(recordName(record));
-    }
-    for (const id of new Set(ids)) {
-      const job = await admin.jobIds.find(queue, id);
-      if (job?.state === 'dead' && (await admin.jobs.close(queue, action, job))) closed++;
-      else notOpen.push(id);
-    }
-    return closed;
-  });
+  const { count, notOpen } = await withAdmin(context.cluster, (admin) =>
+    closeDeadJobs(admin, queue, action, all ? 'all' : { locations, ids }),
+  );
   const done = action === 'resend' ? 'resent' : 'discarded';
   const text = `${done} ${count} dead ${count === 1 ? 'job' : 'jobs'} of ${queue}\n`;
   await write(

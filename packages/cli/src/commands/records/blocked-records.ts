@@ -2,10 +2,9 @@
 // reason, so that the output is not mistaken for the whole topic.
 import type { TopicPartition } from '@tidemark/client';
 import type { IsolationLevel } from '@tidemark/core';
+import { findUnstablePartitions, type UnstablePartition } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import type { ClusterSettings, CommandContext } from '../../command-context.ts';
-import { nameOf, partitionRanges } from '../../partition-selection.ts';
-import { unstablePartitions, type UnstablePartition } from '../transaction/unstable-partitions.ts';
 import { transactionSteps, waitTexts } from '../transaction/unstable-view.ts';
 
 export const isolationLevelOf = ({ clientConfig }: ClusterSettings): IsolationLevel =>
@@ -17,14 +16,7 @@ export async function blockedRecords(
   partitions: readonly TopicPartition[],
 ): Promise<readonly UnstablePartition[]> {
   if (isolationLevelOf(cluster) === 'read_uncommitted') return [];
-  return withAdmin(cluster, async (admin) => {
-    const ranges = await partitionRanges(admin, partitions);
-    const ends = partitions.flatMap(({ topic, partition }) => {
-      const range = ranges.get(nameOf({ topic, partition }));
-      return range === undefined ? [] : [{ topic, partition, highWatermark: range.endOffset }];
-    });
-    return unstablePartitions(admin, ends);
-  });
+  return withAdmin(cluster, (admin) => findUnstablePartitions(admin, partitions));
 }
 
 export function reportBlocked({ io }: CommandContext, blocked: readonly UnstablePartition[]): void {

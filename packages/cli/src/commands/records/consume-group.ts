@@ -7,14 +7,13 @@ import {
   type GroupEvent,
   type TopicPartition,
 } from '@tidemark/client';
+import { formatPartitions, nameOf } from '@tidemark/operations';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { blockedRecords, isolationLevelOf, reportBlocked } from './blocked-records.ts';
 import type { Style } from './record-output.ts';
 import { filterOf, Printer, type ByteConsumer, type ConsumeOptions } from './record-printer.ts';
-import { partitionRanges } from '../../output/partition-list.ts';
-import { nameOf } from '../../partition-selection.ts';
 
 /** The group's start position if it has no committed offset. */
 function resetOf(from: string): 'earliest' | 'latest' {
@@ -150,9 +149,9 @@ async function isAtEnd(
 function eventText(groupId: string, event: GroupEvent): string | undefined {
   switch (event.type) {
     case 'assigned':
-      return `joined group ${groupId}: ${event.assigned.length === 0 ? 'no partitions' : partitionRanges(event.assigned)}`;
+      return `joined group ${groupId}: ${event.assigned.length === 0 ? 'no partitions' : formatPartitions(event.assigned)}`;
     case 'lost':
-      return `lost ${partitionRanges(event.partitions)}: ${event.reason}`;
+      return `lost ${formatPartitions(event.partitions)}: ${event.reason}`;
     case 'failed':
       return undefined;
     case 'coordinator-found':

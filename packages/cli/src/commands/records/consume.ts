@@ -1,14 +1,15 @@
 // Implements `tidemark consume`: prints records to stdout, as fast as the reader of stdout accepts them. The start offset of each partition
 // and, with -e, its end offset are determined before the first record.
 import { Consumer } from '@tidemark/client';
+import { resolveSpans, type RangeOptions, type Span } from '@tidemark/operations';
 import { clientOptions, requireTopic } from '../../cluster-access.ts';
 import { readPosition, write, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { OUTPUT_FORMAT_HELP } from '../../format/output-format.ts';
 import { blockedRecords, reportBlocked } from './blocked-records.ts';
-import { choosePartitions, resolveSpans, type RangeOptions, type Span } from './record-range.ts';
 import { styleOf } from './record-output.ts';
 import { filterOf, Printer, type ByteConsumer, type ConsumeOptions } from './record-printer.ts';
+import { choosePartitions, reportDeleted } from './record-range.ts';
 
 function rangeOf(
   context: CommandContext,
@@ -63,7 +64,7 @@ export async function consume(
   const consumer = new Consumer(clientOptions(context.cluster, { 'auto.offset.reset': 'none' }));
   try {
     const partitions = chosen.map((partition) => ({ topic: topic!, partition }));
-    const spans = await resolveSpans(context, consumer, partitions, range);
+    const spans = await resolveSpans(consumer, partitions, { ...range, onDeleted: reportDeleted(context) });
     const stopsAtEnd = range.stopsAtEnd && range.to === undefined;
     const blocked = stopsAtEnd ? await blockedRecords(context, partitions) : [];
     const printer = new Printer(context, style, spans, options.num ?? Infinity, filter);

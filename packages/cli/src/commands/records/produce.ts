@@ -1,8 +1,10 @@
 // Implements `tidemark produce`: reads records from the input and sends them. Reading pauses while the producer's buffer is full. The first
 // record that cannot be delivered ends the command with exit code 1, after earlier records have been flushed. After an interruption, records
 // have `STOP_MS` to be delivered.
-import { Producer, type Receipt } from '@tidemark/client';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Producer, type Receipt } from '@tidemark/client';
+import { RecordChecksum } from '@tidemark/operations';
+import { DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/record';
 import { clientOptions, deliveryLimits, requireTopic } from '../../cluster-access.ts';
 import { parseAssignment, write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
@@ -14,8 +16,7 @@ import { ProgressLine } from '../../output/progress-line.ts';
 import { formatBytes, formatCount, formatMs } from '../../output/quantity.ts';
 import { ReceiptPrinter } from '../../output/receipt-printer.ts';
 import { deliveryTime } from '../schedule/schedule.ts';
-import { ReceiptFile } from '../../receipts/receipt-file.ts';
-import { RecordChecksum } from '../../receipts/record-checksum.ts';
+import { ReceiptFile } from './receipt-file.ts';
 
 /** Fields of copied records that `--ignore` can drop, so that the target topic determines them. */
 export type IgnoredField = 'partition' | 'timestamp';
@@ -56,8 +57,8 @@ function scheduleOf(options: ProduceOptions): readonly (readonly [string, string
   const deliverAtMs = deliveryTime(options);
   if (deliverAtMs === undefined) return [];
   // The input may be read for a long time, so the delay begins with each record.
-  if (options.delay !== undefined) return [['tidemark.delay.ms', String(options.delay)]];
-  return [['tidemark.deliver.at', String(deliverAtMs)]];
+  if (options.delay !== undefined) return [[DELAY_HEADER, String(options.delay)]];
+  return [[DELIVER_AT_HEADER, String(deliverAtMs)]];
 }
 
 class Production {

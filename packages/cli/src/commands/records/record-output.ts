@@ -1,14 +1,10 @@
 // Writes records to stdout in the format of the command's options, many at a time.
 import type { Writable } from 'node:stream';
+import type { RecordView } from '@tidemark/operations';
 import { write, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
-import {
-  compileOutputFormat,
-  writeJson,
-  type RecordView,
-  type RecordWriter,
-} from '../../format/output-format.ts';
+import { compileOutputFormat, writeJson, type RecordWriter } from '../../format/output-format.ts';
 import { RECORD_TABLE_HEADERS, writeTableRow } from '../../format/table-format.ts';
 
 const WRITE_BYTES = 64 * 1_024;

@@ -1,14 +1,12 @@
 // Prints the records of `tidemark consume` in the selected format, and counts them until the requested range is complete.
 import type { Consumer, ConsumerBatch } from '@tidemark/client';
+import type { HeaderView, Span } from '@tidemark/operations';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
-import type { HeaderView } from '../../format/json-bytes.ts';
 import { compileFilter, type RecordFilter } from '../../format/record-filter.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import { formatCount } from '../../output/quantity.ts';
-import type { ACKNOWLEDGEMENTS } from '../../program/records.ts';
 import { RecordOutput, type Style } from './record-output.ts';
-import type { Span } from './record-range.ts';
 
 export interface ConsumeOptions {
   /** Default: `start`. Absent if it is not given, because -q rejects every value. */
@@ -21,7 +19,7 @@ export interface ConsumeOptions {
   readonly partition?: readonly string[];
   readonly group?: string;
   readonly queue?: string;
-  readonly ack?: (typeof ACKNOWLEDGEMENTS)[number];
+  readonly ack?: Acknowledgement;
   readonly commitInterval?: number;
   readonly to?: string;
   readonly filter?: readonly string[];
@@ -167,3 +165,5 @@ export class Printer {
     return this.#output.flush();
   }
 }
+
+export type Acknowledgement = 'accept' | 'release' | 'fail' | 'reject';

@@ -1,5 +1,6 @@
 // Implements `tidemark schedule ...`.
 import type { Admin, RecurringRecord, ScheduledRecord, TopicPartition } from '@tidemark/client';
+import { nameOf, selectPartitions } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseAssignment, terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
@@ -8,7 +9,7 @@ import { parseOffsetSpec } from '../../offset-spec.ts';
 import { formatBytes, formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
 import { CONTROLS } from '../../output/table.ts';
-import { nameOf, selectPartitions } from '../../partition-selection.ts';
+import { parseTopicSelector } from '../../partition-selection.ts';
 
 interface Row {
   /** `TOPIC:PARTITION:OFFSET` or `TOPIC:PARTITION:NAME`. */
@@ -62,7 +63,7 @@ export async function listSchedules(
   const rows: Row[] = [];
   const isCut = await withAdmin(context.cluster, async (admin) => {
     let mostWaiting = 0;
-    for (const partition of await selectPartitions(admin, [topic!], [])) {
+    for (const partition of await selectPartitions(admin, [parseTopicSelector(topic!)], [])) {
       const [waiting, recurring] = await Promise.all([
         admin.schedules.list(partition, { maxCount: num }),
         admin.schedules.listRecurring(partition),

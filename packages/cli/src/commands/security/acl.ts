@@ -1,6 +1,6 @@
 // Implements `tidemark acl ...`: manages ACLs.
 import type { AccessAnswer, AclEntry } from '@tidemark/client';
-import { aclSentence, checkAcl } from '../../acl-entry.ts';
+import { aclSentence, checkAcl } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';

@@ -1,23 +1,21 @@
 // Implements `tidemark topic ...`. Commands for several topics show the outcome of each one. The first error determines the exit code.
-import type {
-  Admin,
-  ConfigItem,
-  PartitionDescription,
-  ReplicaInfo,
-  RetentionGroupInfo,
-  TopicDescription,
-  UnreachableBroker,
-} from '@tidemark/client';
+import type { RetentionGroupInfo } from '@tidemark/client';
 import type { TidemarkError } from '@tidemark/core';
+import {
+  inspectTopic,
+  topicOverview,
+  topicRow,
+  type ListedTopic,
+  type PartitionRow,
+} from '@tidemark/operations';
+import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseAssignments, terminalSize, write, type CommandContext } from '../../command-context.ts';
 import { formatBytes, tenths } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { hanging } from '../../output/wrap.ts';
-import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
 import { confirm } from '../confirmation.ts';
-import { topicLags } from '../group/group-situation.ts';
 
 interface Outcome {
   readonly topic: string;
@@ -82,48 +80,6 @@ export async function createTopics(
   return undefined;
 }
 
-interface TopicRow {
-  readonly name: string;
-  readonly partitionCount: number;
-  readonly replicationFactor: number;
-  readonly topicId: string;
-  readonly internal: boolean;
-  readonly leaderless: number;
-  readonly underReplicated: number;
-}
-
-function topicRow({ name, topicId, internal, partitions }: TopicDescription): TopicRow {
-  return {
-    name,
-    partitionCount: partitions.length,
-    replicationFactor: partitions[0]?.replicas.length ?? 0,
-    topicId,
-    internal,
-    leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
-    underReplicated: partitions.filter(isUnderReplicated).length,
-  };
-}
-
-function isUnderReplicated({ replicas, inSyncReplicas }: PartitionDescription): boolean {
-  return inSyncReplicas.length < replicas.length;
-}
-
-interface ListedTopic extends TopicRow {
-  /** Total size of all replicas on all brokers, in bytes. */
-  readonly sizeBytes: number;
-  /** Number of offsets in the partitions. Compacted topics may contain fewer records. */
-  readonly records: number;
-  /** The largest total lag of a consumer group on this topic, or -1 without a group. */
-  readonly maxGroupLag: number;
-  /** The group with that lag, or an empty string. */
-  readonly maxLagGroup: string;
-  /** Client traffic as an average over the last minute, or -1 if a leader did not respond. */
-  readonly bytesInPerSecond: number;
-  readonly bytesOutPerSecond: number;
-  readonly recordsInPerSecond: number;
-  readonly recordsOutPerSecond: number;
-}
-
 const topicColumns: readonly Column<ListedTopic>[] = [
   { header: 'name', cell: (row) => row.name },
   { header: 'partitions', cell: (row) => row.partitionCount, align: 'right', optional: true },
@@ -141,117 +97,33 @@ const topicColumns: readonly Column<ListedTopic>[] = [
 
 const knownRate = (rate: number): string => (rate < 0 ? '-' : formatBytes(Math.round(rate)));
 
-type TopicDetails = Omit<ListedTopic, keyof TopicRow>;
-const NO_DETAILS: TopicDetails = {
-  sizeBytes: 0,
-  records: 0,
-  maxGroupLag: -1,
-  maxLagGroup: '',
-  bytesInPerSecond: 0,
-  bytesOutPerSecond: 0,
-  recordsInPerSecond: 0,
-  recordsOutPerSecond: 0,
-};
-const UNKNOWN_RATES = {
-  bytesInPerSecond: -1,
-  bytesOutPerSecond: -1,
-  recordsInPerSecond: -1,
-  recordsOutPerSecond: -1,
-};
-/** The maximum number of entries that a broker returns. */
-const MAX_RATES = 10_000;
-
-/** Fetches sizes and traffic from all brokers that respond, and the lag of consumer groups. Without names, for all topics. */
-async function topicDetails(
-  admin: Admin,
-  names: readonly string[],
-  timeoutMs: number,
-): Promise<{
-  readonly details: ReadonlyMap<string, TopicDetails>;
-  readonly unreachable: readonly UnreachableBroker[];
-}> {
-  const details = new Map<string, TopicDetails>();
-  const change = (topic: string, by: (known: TopicDetails) => Partial<TopicDetails>): void => {
-    const before = details.get(topic) ?? NO_DETAILS;
-    details.set(topic, { ...before, ...by(before) });
-  };
-  const [{ replicas }, { entries, unreachable }, { groups }] = await Promise.all([
-    admin.describeReplicas(names, { timeoutMs }),
-    admin.describeTraffic('topics', { limit: MAX_RATES, timeoutMs }),
-    admin.listGroups([], { timeoutMs }),
-  ]);
-  for (const { topic, ...rates } of entries) {
-    change(topic, () => ({
-      bytesInPerSecond: tenths(rates.bytesInPerSecond),
-      bytesOutPerSecond: tenths(rates.bytesOutPerSecond),
-      recordsInPerSecond: tenths(rates.recordsInPerSecond),
-      recordsOutPerSecond: tenths(rates.recordsOutPerSecond),
-    }));
-  }
-  for (const { topic, isLeader, sizeBytes, logStartOffset, highWatermark, error } of replicas) {
-    if (error !== undefined) continue;
-    change(topic, ({ sizeBytes: size, records }) => ({
-      sizeBytes: size + Math.max(0, sizeBytes),
-      records: records + (isLeader ? Math.max(0, highWatermark - logStartOffset) : 0),
-    }));
-  }
-  const groupIds = groups.map(({ groupId }) => groupId);
-  for (const { groupId, topic, lag } of await topicLags(admin, groupIds)) {
-    change(topic, ({ maxGroupLag }) => (lag > maxGroupLag ? { maxGroupLag: lag, maxLagGroup: groupId } : {}));
-  }
-  return { details, unreachable };
-}
-
 export async function listTopics(
   context: CommandContext,
   names: readonly string[],
   options: { readonly internal?: boolean },
 ): Promise<undefined> {
   const { io, cluster } = context;
-  const { topics, details, unreachable } = await withAdmin(cluster, async (admin) => {
-    const found = await (names.length === 0 ? admin.listTopics() : admin.describeTopics(names));
-    return { topics: found, ...(await topicDetails(admin, names, answerTimeoutMs(cluster))) };
-  });
-  const silent = new Set(unreachable.map(({ brokerId }) => brokerId));
-  const missing = topics.find(({ error }) => error !== undefined);
-  const rows = topics
-    .filter(
-      ({ error, internal }) =>
-        error === undefined && (!internal || options.internal === true || names.length > 0),
-    )
-    .map((topic) => {
-      const row = { ...topicRow(topic), ...(details.get(topic.name) ?? NO_DETAILS) };
-      const isKnown = !topic.partitions.some(({ leaderId }) => silent.has(leaderId));
-      return isKnown ? row : { ...row, ...UNKNOWN_RATES };
-    })
-    .sort((one, other) => (one.name < other.name ? -1 : 1));
+  const {
+    rows: topics,
+    unreachable,
+    error,
+  } = await withAdmin(cluster, (admin) =>
+    topicOverview(admin, names, { ...options, timeoutMs: answerTimeoutMs(cluster) }),
+  );
+  const rows = topics.map((row) => ({
+    ...row,
+    bytesInPerSecond: tenths(row.bytesInPerSecond),
+    bytesOutPerSecond: tenths(row.bytesOutPerSecond),
+    recordsInPerSecond: tenths(row.recordsInPerSecond),
+    recordsOutPerSecond: tenths(row.recordsOutPerSecond),
+  }));
   const { width: terminalWidth } = terminalSize(io);
   await write(io.stdout, renderList(context.output ?? 'table', rows, topicColumns, { terminalWidth }));
   for (const broker of unreachable) {
     io.stderr.write(`${missingNote(cluster, broker, 'size and traffic')}\n`);
   }
-  if (missing?.error !== undefined) throw missing.error;
+  if (error !== undefined) throw error;
   return undefined;
-}
-
-interface PartitionRow extends PartitionDescription {
-  readonly logStartOffset: number;
-  readonly highWatermark: number;
-  readonly logEndOffset: number;
-  readonly sizeBytes: number;
-  readonly segments: number;
-}
-
-/** Values are -1 if the leader did not respond. */
-function partitionRow(partition: PartitionDescription, leader: ReplicaInfo | undefined): PartitionRow {
-  return {
-    ...partition,
-    logStartOffset: leader?.logStartOffset ?? -1,
-    highWatermark: leader?.highWatermark ?? -1,
-    logEndOffset: leader?.logEndOffset ?? -1,
-    sizeBytes: leader?.sizeBytes ?? -1,
-    segments: leader?.segmentCount ?? -1,
-  };
 }
 
 const known = (value: number): string | number => (value < 0 ? '-' : value);
@@ -280,33 +152,14 @@ function holdText({
   return `partition ${partition} has ${formatBytes(heldBytes)} above its limits, because share group ${groupId} ${why}`;
 }
 
-async function topicConfigs(admin: Admin, topic: string): Promise<readonly ConfigItem[]> {
-  const [result] = await admin.describeConfigs([{ type: 'topic', name: topic }]);
-  if (result?.error !== undefined) throw result.error;
-  return result?.entries ?? [];
-}
-
 export async function describeTopic(
   context: CommandContext,
   [name]: readonly string[],
   options: { readonly configs?: boolean },
 ): Promise<undefined> {
-  const { topic, rows, holds, unreachable, configs } = await withAdmin(context.cluster, async (admin) => {
-    const found = await admin.describeTopic(name!);
-    const { replicas, unreachable } = await admin.describeReplicas([name!]);
-    const leaders = new Map(
-      replicas.filter(({ isLeader }) => isLeader).map((replica) => [replica.partition, replica]),
-    );
-    return {
-      topic: found,
-      rows: found.partitions.map((partition) => partitionRow(partition, leaders.get(partition.partition))),
-      holds: [...leaders.values()].flatMap(({ partition, retentionGroups }) =>
-        retentionGroups.filter(({ heldBytes }) => heldBytes > 0).map((hold) => ({ partition, ...hold })),
-      ),
-      unreachable,
-      configs: await topicConfigs(admin, name!),
-    };
-  });
+  const { topic, rows, holds, unreachable, configs } = await withAdmin(context.cluster, (admin) =>
+    inspectTopic(admin, name!),
+  );
   const overrides = configs.filter(({ source }) => source === 'dynamic-topic');
   const shownConfigs = options.configs === true ? configs : overrides;
   const document = {

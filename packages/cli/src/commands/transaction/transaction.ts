@@ -1,10 +1,10 @@
 // Implements `tidemark transaction ...`.
 import type { TransactionFilter, TransactionInfo, TransactionListing } from '@tidemark/client';
+import { formatPartitions } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { write, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { isoTime } from '../../format/output-format.ts';
-import { partitionRanges } from '../../output/partition-list.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
@@ -68,7 +68,7 @@ function transactionView(info: TransactionInfo): string {
       ? []
       : [['prepared', `${ageOf(preparedTimestampMs)} ago`] as const]),
     ['timeout', formatMs(info.timeoutMs)],
-    ['partitions', partitions.length === 0 ? '-' : partitionRanges(partitions)],
+    ['partitions', partitions.length === 0 ? '-' : formatPartitions(partitions)],
     ['coordinator', `broker ${info.coordinatorId}`],
   ]);
 }

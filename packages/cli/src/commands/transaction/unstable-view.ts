@@ -1,10 +1,9 @@
 // Explains which open transactions delay consumers with `isolation.level=read_committed`, and what to do about it. Pure functions.
 import type { NextStep } from '@tidemark/client';
+import { formatPartitions, type OpenTransaction, type UnstablePartition } from '@tidemark/operations';
 import { isoTime } from '../../format/output-format.ts';
-import { partitionRanges } from '../../output/partition-list.ts';
 import { formatCount, formatMs } from '../../output/quantity.ts';
 import { CONTROLS } from '../../output/table.ts';
-import type { OpenTransaction, UnstablePartition } from './unstable-partitions.ts';
 
 /** Partitions that wait for the same transaction, in the order of the first one. */
 function byTransaction(partitions: readonly UnstablePartition[]): readonly (readonly UnstablePartition[])[] {
@@ -23,7 +22,7 @@ export function waitTexts(partitions: readonly UnstablePartition[], nowMs: numbe
     const [{ lastStableOffset, transaction }] = group as [UnstablePartition];
     const where = group.length === 1 ? `last stable offset (${lastStableOffset})` : 'last stable offsets';
     const records = count === 1 ? '1 record is' : `${formatCount(count)} records are`;
-    return `${partitionRanges(group)}: ${records} waiting behind the ${where}, because ${transactionText(transaction, nowMs)}`;
+    return `${formatPartitions(group)}: ${records} waiting behind the ${where}, because ${transactionText(transaction, nowMs)}`;
   });
 }
 

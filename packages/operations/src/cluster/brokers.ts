@@ -1,0 +1,96 @@
+// Lists brokers with their load, and moves leaders away from a broker and back.
+import type { Admin, BrokerInfo, ClusterDescription, UnreachableBroker } from '@tidemark/client';
+import { OperationError } from '../operation-error.ts';
+import { currentTopics } from '../partitions/partition-selection.ts';
+import { brokerDisks } from './disk-usage.ts';
+
+const DRAINED = 'broker.drained';
+
+export interface BrokerRow {
+  readonly id: number;
+  readonly state: 'up' | 'drained' | 'fenced';
+  readonly host: string;
+  readonly port: number;
+  readonly rack: string;
+  readonly leaderCount: number;
+  readonly replicaCount: number;
+  /** Size of all replicas on the broker, or -1 if it did not respond. */
+  readonly sizeBytes: number;
+  /** Free space for the log directory, or -1 if unknown. */
+  readonly usableBytes: number;
+}
+
+/** Brokers that can receive replicas: neither fenced nor drained. */
+export function availableBrokers({ brokers, nodes }: ClusterDescription): readonly BrokerInfo[] {
+  const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
+  return brokers.filter(({ id, fenced }) => !fenced && !drained.has(id));
+}
+
+export async function brokerOverview(
+  admin: Admin,
+  timeoutMs: number,
+): Promise<{ readonly rows: readonly BrokerRow[]; readonly unreachable: readonly UnreachableBroker[] }> {
+  const cluster = await admin.describeCluster();
+  const available = new Set(availableBrokers(cluster).map(({ id }) => id));
+  const topics = await currentTopics(admin);
+  const [replicas, logDirs] = await Promise.all([
+    admin.describeReplicas([], { timeoutMs }),
+    admin.describeLogDirs({ timeoutMs }),
+  ]);
+  const disks = new Map(brokerDisks(replicas, logDirs).map((disk) => [disk.id, disk]));
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  const found = cluster.brokers.map(({ id, host, port, rack, fenced }): BrokerRow => ({
+    id,
+    state: fenced ? 'fenced' : available.has(id) ? 'up' : 'drained',
+    host,
+    port,
+    rack,
+    leaderCount: partitions.filter(({ leaderId }) => leaderId === id).length,
+    replicaCount: partitions.filter((each) => each.replicas.includes(id)).length,
+    sizeBytes: disks.get(id)?.sizeBytes ?? 0,
+    usableBytes: disks.get(id)?.usableBytes ?? -1,
+  }));
+  return { rows: found, unreachable: replicas.unreachable };
+}
+
+export async function registeredBroker(admin: Admin, brokerId: number): Promise<BrokerInfo> {
+  const { brokers } = await admin.describeCluster();
+  const found = brokers.find(({ id }) => id === brokerId);
+  if (found !== undefined) return found;
+  throw new OperationError({ type: 'unknown-broker' }, `broker ${brokerId} is not registered`);
+}
+
+export async function setDrained(admin: Admin, id: number, isDrained: boolean): Promise<void> {
+  const resource = { type: 'broker', name: `${id}` } as const;
+  const [result] = await admin.alterConfigs([
+    { resource, changes: { [DRAINED]: isDrained ? 'true' : null } },
+  ]);
+  if (result?.error !== undefined) throw result.error;
+}
+
+/** Drains the broker, and elects preferred leaders where possible. Returns the number of partitions that the broker still leads. */
+export async function drainLeaders(admin: Admin, id: number): Promise<number> {
+  await setDrained(admin, id, true);
+  const led = async (): Promise<readonly { readonly topic: string; readonly partition: number }[]> =>
+    (await currentTopics(admin)).flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ leaderId }) => leaderId === id)
+        .map(({ partition }) => ({ topic: name, partition })),
+    );
+  const before = await led();
+  if (before.length > 0) await admin.electLeaders('preferred', before);
+  return (await led()).length;
+}
+
+/** Reverts `drainLeaders`. Returns the number of partitions that the broker leads afterwards. */
+export async function restoreLeaders(admin: Admin, id: number): Promise<number> {
+  await setDrained(admin, id, false);
+  const preferred = (await currentTopics(admin)).flatMap(({ name: topic, partitions }) =>
+    partitions
+      .filter(({ replicas, leaderId }) => replicas[0] === id && leaderId !== id)
+      .map(({ partition }) => ({ topic, partition })),
+  );
+  if (preferred.length > 0) await admin.electLeaders('preferred', preferred);
+  const partitions = (await currentTopics(admin)).flatMap((topic) => topic.partitions);
+  return partitions.filter(({ leaderId }) => leaderId === id).length;
+}

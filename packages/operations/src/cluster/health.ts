@@ -1,0 +1,23 @@
+// The health of the cluster, with the brokers that are drained.
+import type { Admin, ClusterHealth } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+
+export interface HealthWithDrained extends ClusterHealth {
+  /** Brokers that an operator has drained. They are no problem, but easily forgotten. */
+  readonly drainedBrokers: readonly number[];
+}
+
+export async function healthWithDrained(admin: Admin, timeoutMs: number): Promise<HealthWithDrained> {
+  const [health, nodes] = await Promise.all([
+    admin.clusterHealth({ timeoutMs }),
+    admin.describeCluster({ timeoutMs, allowStale: true }).then(
+      (cluster) => cluster.nodes,
+      (error: unknown) => {
+        // The health is worth showing without this note.
+        if (error instanceof TidemarkError) return [];
+        throw error;
+      },
+    ),
+  ]);
+  return { ...health, drainedBrokers: nodes.filter(({ drained }) => drained).map(({ id }) => id) };
+}

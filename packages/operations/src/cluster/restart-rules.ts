@@ -1,0 +1,104 @@
+// Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in which order to restart them. Pure.
+import type { PartitionExplanation, QuorumDescription, TopicPartition } from '@tidemark/client';
+import { hostLookup, type HostLookup } from '@tidemark/core';
+import { nameOf } from '../partitions/partition-names.ts';
+
+export interface RestartRow {
+  readonly nodeId: number;
+  /** Only if the node's host has several: all of its nodes, which are checked together. `nodeId` is the lowest. */
+  readonly hostNodeIds?: readonly number[];
+  readonly canRestart: boolean;
+  /** The node could not be restarted even if all other nodes were healthy, so waiting does not help. */
+  readonly isPermanent: boolean;
+  /** The reasons why the node cannot be restarted, and the downtime that was allowed. */
+  readonly reasons: readonly string[];
+  readonly isController: boolean;
+}
+
+type Replicated = Pick<
+  PartitionExplanation,
+  'topic' | 'partition' | 'replicaIds' | 'inSyncReplicas' | 'minInsyncReplicas'
+>;
+type Quorum = Pick<QuorumDescription, 'voters' | 'leaderId'>;
+
+interface Obstacles {
+  /** They end when other nodes return or catch up. */
+  readonly temporary: readonly string[];
+  /** They follow from the number of replicas or voters. */
+  readonly permanent: readonly string[];
+}
+
+/** A voter without contact to the leader for longer than this does not count towards the majority. */
+const VOTER_SILENT_MS = 2_000;
+/** Number of partitions that a reason lists by name. */
+const NAMED = 3;
+
+/**
+ * Returns one row per host in restart order. The active controller is last, so that the leadership changes only once. With
+ * `allowUnavailable`, downtime that cannot be avoided does not prevent a restart, provided that all other replicas and voters are healthy.
+ */
+export function restartRows(
+  nodeIds: readonly number[],
+  partitions: readonly Replicated[],
+  quorum: Quorum,
+  allowUnavailable = false,
+  hostOf: HostLookup = hostLookup([]),
+): readonly RestartRow[] {
+  return [...new Set(nodeIds.map(hostOf))]
+    .map((host): RestartRow => {
+      const stopped = nodeIds.filter((id) => hostOf(id) === host);
+      const found = [partitionObstacles(stopped, partitions), quorumObstacles(stopped, quorum)];
+      const temporary = found.flatMap((each) => each.temporary);
+      const permanent = found.flatMap((each) => each.permanent);
+      const isPermanent = permanent.length > 0 && !allowUnavailable;
+      return {
+        nodeId: Math.min(...stopped),
+        ...(stopped.length > 1 ? { hostNodeIds: stopped } : {}),
+        canRestart: temporary.length === 0 && !isPermanent,
+        isPermanent,
+        reasons: [...temporary, ...permanent],
+        isController: stopped.includes(quorum.leaderId),
+      };
+    })
+    .sort((a, b) => Number(a.isController) - Number(b.isController) || a.nodeId - b.nodeId);
+}
+
+function partitionObstacles(stopped: readonly number[], partitions: readonly Replicated[]): Obstacles {
+  const hosted = partitions.filter(({ replicaIds }) => replicaIds.some((id) => stopped.includes(id)));
+  const needed = ({ minInsyncReplicas }: Replicated): number => Math.max(1, minInsyncReplicas);
+  const others = (ids: readonly number[]): number => ids.filter((id) => !stopped.includes(id)).length;
+  const lagging = hosted.filter(
+    (each) => others(each.inSyncReplicas) < Math.min(needed(each), others(each.replicaIds)),
+  );
+  const tooSmall = hosted.filter((each) => others(each.replicaIds) < needed(each));
+  return {
+    temporary: listed('writes with acks=all would be rejected', lagging),
+    permanent: listed('writes with acks=all need every replica of', tooSmall),
+  };
+}
+
+function quorumObstacles(stopped: readonly number[], { voters, leaderId }: Quorum): Obstacles {
+  const others = voters.filter((voter) => !stopped.includes(voter.nodeId));
+  if (others.length === voters.length || voters.length === 1) return { temporary: [], permanent: [] };
+  const majority = Math.floor(voters.length / 2) + 1;
+  const left = others.filter(
+    ({ nodeId: id, lastContactMs }) =>
+      id === leaderId || (lastContactMs >= 0 && lastContactMs <= VOTER_SILENT_MS),
+  ).length;
+  const tooFew = `only ${left} of ${voters.length} controllers would be left, and ${majority} are needed`;
+  const lost = voters.length - others.length;
+  const tooMany =
+    lost > 1
+      ? `the host has ${lost} of the ${voters.length} controllers`
+      : `a quorum of ${voters.length} controllers needs all of them`;
+  return {
+    temporary: left < Math.min(majority, others.length) ? [tooFew] : [],
+    permanent: others.length < majority ? [tooMany] : [],
+  };
+}
+
+function listed(what: string, partitions: readonly TopicPartition[]): readonly string[] {
+  if (partitions.length === 0) return [];
+  const names = partitions.slice(0, NAMED).map(nameOf).join(', ');
+  return [`${what}: ${partitions.length > NAMED ? `${names} and ${partitions.length - NAMED} more` : names}`];
+}

@@ -1,0 +1,106 @@
+// Lists the dead-letter topics of a cluster and the dead letters of a group, and finds that of a record.
+import type { Admin } from '@tidemark/client';
+import type { OperationContext } from '../operation-context.ts';
+import { OperationError } from '../operation-error.ts';
+import { nameOf, type RecordName } from '../partitions/partition-names.ts';
+import { partitionRanges } from '../partitions/partition-selection.ts';
+import { deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
+import { openCheck } from './open-dead-letters.ts';
+
+export interface DeadLetterTopic {
+  readonly groupId: string;
+  readonly topic: string;
+  /** Of all groups that use the topic. */
+  readonly records: number;
+}
+
+type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordName };
+
+/** `isOpen`: neither resent nor discarded. Undefined if the brokers cannot tell. */
+export type LetterRow = Omit<Letter, 'copy'> & {
+  readonly isTopicDeleted: boolean;
+  readonly isOpen?: boolean | undefined;
+};
+
+/** The last `num` dead letters, oldest first, and the number of all. */
+export async function latestDeadLetters(
+  context: OperationContext,
+  groupId: string,
+  num: number,
+): Promise<{ readonly letters: readonly LetterRow[]; readonly count: number }> {
+  let rows: Letter[] = [];
+  let count = 0;
+  await readDeadLetters(context, groupId, ({ copy: { topic, partition, offset }, ...letter }) => {
+    count += 1;
+    rows.push({ ...letter, copy: { topic, partition, offset } });
+    if (rows.length >= 2 * num) rows = latest(rows, num);
+  });
+  return { letters: await withStates(context, groupId, latest(rows, num)), count };
+}
+
+async function withStates(
+  { admin }: OperationContext,
+  groupId: string,
+  letters: readonly Letter[],
+): Promise<readonly LetterRow[]> {
+  const isDeleted = await deletedTopicCheck(
+    admin,
+    letters.map(({ origin }) => origin),
+  );
+  const isOpen = await openCheck(
+    admin,
+    groupId,
+    letters.map(({ copy }) => copy),
+  );
+  return letters.map(({ copy, ...letter }) => ({
+    ...letter,
+    isTopicDeleted: isDeleted(letter),
+    isOpen: isOpen?.(copy),
+  }));
+}
+
+const latest = (rows: readonly Letter[], num: number): Letter[] =>
+  [...rows].sort((one, other) => one.timestampMs - other.timestampMs).slice(-num);
+
+export async function deadLetterTopics(admin: Admin): Promise<readonly DeadLetterTopic[]> {
+  const { groups } = await admin.listGroups();
+  const groupIds = groups.filter(({ type }) => type === 'share').map((each) => each.groupId);
+  const topics = await admin.deadLetters.topics(groupIds);
+  const used = new Set(topics.filter((topic) => topic !== undefined));
+  const described = used.size === 0 ? [] : await admin.describeTopics([...used]);
+  const partitions = described.flatMap(({ name: topic, partitions: all }) =>
+    all.map(({ partition }) => ({ topic, partition })),
+  );
+  const ranges = await partitionRanges(admin, partitions);
+  const recordsIn = (topic: string): number =>
+    partitions
+      .filter((each) => each.topic === topic)
+      .map((each) => ranges.get(nameOf(each)))
+      .reduce((sum, range) => sum + (range === undefined ? 0 : range.endOffset - range.startOffset), 0);
+  return groupIds.flatMap((groupId, at) => {
+    const topic = topics[at];
+    return topic === undefined ? [] : [{ groupId, topic, records: recordsIn(topic) }];
+  });
+}
+
+/** `origin` is `TOPIC:PARTITION:OFFSET` of the original record. */
+export async function findDeadLetter(
+  context: OperationContext,
+  groupId: string,
+  origin: string,
+): Promise<DeadLetter & { readonly isTopicDeleted: boolean }> {
+  const isDeleted = await deletedTopicCheck(context.admin, [origin]);
+  let found: DeadLetter | undefined;
+  await readDeadLetters(context, groupId, (letter) => {
+    // A record of the current topic takes precedence.
+    if (letter.origin === origin && (found === undefined || isDeleted(found) || !isDeleted(letter)))
+      found = letter;
+  });
+  if (found === undefined) {
+    throw new OperationError(
+      { type: 'unknown-dead-letter', groupId },
+      `group ${groupId} has no dead letter of record ${origin}`,
+    );
+  }
+  return { ...found, isTopicDeleted: isDeleted(found) };
+}

@@ -1,0 +1,140 @@
+// Plans and applies changes to the committed offsets of a group, or to where a share group continues. The group must have no members.
+import type { Admin, GroupInfo, OffsetToCommit, PartitionOutcome, TopicPartition } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import { OperationError } from '../operation-error.ts';
+import type { OffsetSpec } from '../partitions/offset-spec.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+import {
+  knownRanges,
+  positionsIn,
+  selectPartitions,
+  type TopicSelector,
+} from '../partitions/partition-selection.ts';
+import { memberName } from './group-diagnosis.ts';
+
+export interface SeekRow extends TopicPartition {
+  /** -1 if there is no committed offset. */
+  readonly fromOffset: number;
+  readonly toOffset: number;
+  /** Number of records that are skipped, or read again if negative. */
+  readonly change: number;
+}
+
+export interface OffsetReset {
+  readonly groupId: string;
+  readonly isShare: boolean;
+  readonly wanted: readonly OffsetToCommit[];
+  /** The preview, ordered by topic and partition. */
+  readonly rows: readonly SeekRow[];
+}
+
+/** `spec` is a position, or another group whose offsets are copied. Without selectors, covers all partitions that have an offset. */
+export async function planOffsetReset(
+  admin: Admin,
+  groupId: string,
+  spec: OffsetSpec | { readonly kind: 'group'; readonly groupId: string },
+  selectors: readonly TopicSelector[] = [],
+): Promise<OffsetReset> {
+  await requireNoMembers(admin, groupId);
+  const isShare = await isShareGroup(admin, groupId);
+  const committed = await currentOffsets(admin, groupId, isShare);
+  const from = new Map(committed.map((each) => [nameOf(each), each.offset]));
+  let wanted: readonly OffsetToCommit[];
+  if (spec.kind === 'group') {
+    const others = await offsetsOf(admin, spec.groupId, await isShareGroup(admin, spec.groupId));
+    const names =
+      selectors.length === 0
+        ? undefined
+        : new Set((await selectPartitions(admin, selectors, [])).map((each) => nameOf(each)));
+    wanted = others.filter((each) => names?.has(nameOf(each)) ?? true);
+  } else {
+    const partitions = await selectPartitions(admin, selectors, committed);
+    wanted = await positionsIn(admin, partitions, spec, await knownRanges(admin, partitions));
+  }
+  if (wanted.length === 0) {
+    throw new OperationError({ type: 'no-offsets-to-reset' }, `group ${groupId} has no committed offsets`);
+  }
+  return { groupId, isShare, wanted, rows: previewOf(wanted, from) };
+}
+
+/** Plans to give a new group the offsets of `source`. */
+export async function planGroupClone(admin: Admin, source: string, target: string): Promise<OffsetReset> {
+  const isShare = await isShareGroup(admin, source);
+  const wanted = await offsetsOf(admin, source, isShare);
+  await requireNoMembers(admin, target);
+  const there = await admin.groupOffsets(target);
+  if (there.length > 0) {
+    throw new OperationError(
+      { type: 'group-has-offsets', source, target },
+      `group ${target} already has committed offsets`,
+    );
+  }
+  return { groupId: target, isShare, wanted, rows: previewOf(wanted, new Map()) };
+}
+
+export function applyOffsetReset(
+  admin: Admin,
+  { groupId, isShare, wanted }: OffsetReset,
+): Promise<readonly PartitionOutcome[]> {
+  if (!isShare) return admin.alterGroupOffsets(groupId, wanted);
+  const starts = wanted.map(({ offset, ...at }) => ({ ...at, startOffset: offset }));
+  return admin.alterShareGroupOffsets(groupId, starts);
+}
+
+function previewOf(wanted: readonly OffsetToCommit[], from: ReadonlyMap<string, number>): readonly SeekRow[] {
+  const inOrder = [...wanted].sort((one, other) =>
+    one.topic === other.topic ? one.partition - other.partition : one.topic < other.topic ? -1 : 1,
+  );
+  return inOrder.map(({ topic, partition, offset }): SeekRow => {
+    const fromOffset = from.get(nameOf({ topic, partition })) ?? -1;
+    return { topic, partition, fromOffset, toOffset: offset, change: offset - Math.max(0, fromOffset) };
+  });
+}
+
+const isShareGroup = async (admin: Admin, groupId: string): Promise<boolean> =>
+  (await findGroup(admin, groupId))?.type === 'share';
+
+/** The committed offsets. For a share group, the first records that it has not finished. */
+async function currentOffsets(
+  admin: Admin,
+  groupId: string,
+  isShare: boolean,
+): Promise<readonly OffsetToCommit[]> {
+  if (!isShare) return admin.groupOffsets(groupId);
+  const offsets = await admin.shareGroupOffsets(groupId);
+  return offsets
+    .filter(({ startOffset }) => startOffset >= 0)
+    .map(({ topic, partition, startOffset }) => ({ topic, partition, offset: startOffset }));
+}
+
+async function offsetsOf(
+  admin: Admin,
+  groupId: string,
+  isShare: boolean,
+): Promise<readonly OffsetToCommit[]> {
+  const committed = await currentOffsets(admin, groupId, isShare);
+  if (committed.length > 0) return committed;
+  throw new OperationError({ type: 'no-offsets-to-copy' }, `group ${groupId} has no committed offsets`);
+}
+
+/** Undefined if the group does not exist. */
+export async function findGroup(admin: Admin, groupId: string): Promise<GroupInfo | undefined> {
+  try {
+    return await admin.describeGroup(groupId);
+  } catch (error) {
+    if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return undefined;
+    throw error;
+  }
+}
+
+/** Throws if the group has members, because offsets can be changed from outside only while it has none. */
+export async function requireNoMembers(admin: Admin, groupId: string): Promise<void> {
+  const members = (await findGroup(admin, groupId))?.members ?? [];
+  if (members.length === 0) return;
+  const names = members.map(memberName);
+  const shown = names.length > 5 ? [...names.slice(0, 5), `${names.length - 5} more`] : names;
+  throw new OperationError(
+    { type: 'group-has-members', groupId },
+    `group ${groupId} has members: ${shown.join(', ')}; only they commit its offsets`,
+  );
+}

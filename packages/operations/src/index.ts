@@ -1,0 +1,162 @@
+export {
+  brokerOverview,
+  registeredBroker,
+  setDrained,
+  drainLeaders,
+  restoreLeaders,
+  type BrokerRow,
+} from './cluster/brokers.ts';
+export { freePercent, diskOverview, type BrokerDisk, type TopicSize } from './cluster/disk-usage.ts';
+export { healthWithDrained, type HealthWithDrained } from './cluster/health.ts';
+export { quorumOverview, observerToAdd } from './cluster/quorum.ts';
+export { nodesOf, checkRestart, awaitRestartable } from './cluster/restart-check.ts';
+export { restartRows, type RestartRow } from './cluster/restart-rules.ts';
+export {
+  latestDeadLetters,
+  deadLetterTopics,
+  findDeadLetter,
+  type DeadLetterTopic,
+  type LetterRow,
+} from './dead-letters/dead-letter-list.ts';
+export { type DeadLetter, type IsTopicDeleted } from './dead-letters/dead-letters.ts';
+export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
+export { resendRecords, type ResendOptions } from './dead-letters/resend.ts';
+export { type GroupChange, type GroupRates } from './groups/group-changes.ts';
+export { memberName, diagnoseGroup, type GroupDiagnosis } from './groups/group-diagnosis.ts';
+export {
+  groupSituation,
+  groupRows,
+  topicLags,
+  groupOverview,
+  inspectGroup,
+  type GroupPartitionRow,
+  type GroupSituation,
+  type TopicLag,
+} from './groups/group-situation.ts';
+export { GroupWatch, type GroupLook } from './groups/group-watch.ts';
+export {
+  planOffsetReset,
+  planGroupClone,
+  applyOffsetReset,
+  type SeekRow,
+  type OffsetReset,
+} from './groups/offset-reset.ts';
+export { aclSentence, checkAcl } from './manifest/acl-entry.ts';
+export { clusterManifest, manifestChanges, applyChange } from './manifest/cluster-manifest.ts';
+export { type Change, type Action, type Plan } from './manifest/manifest-plan.ts';
+export { MAX_MANIFEST_BYTES, parseManifest, type TopicManifest, type Manifest } from './manifest/manifest.ts';
+export {
+  balanceLeaderPlan,
+  leaderChanges,
+  type BrokerStates,
+  type LedPartition,
+  type LeaderChange,
+} from './moves/leader-plan.ts';
+export { planLeaders, changeLeaders } from './moves/leader-rebalance.ts';
+export {
+  placedPartitions,
+  previewMoves,
+  executeMoves,
+  requireNoMoves,
+  misplacedPartitions,
+  followMoves,
+  type MovePreview,
+  type SizedPartition,
+  type MovePlan,
+  type FollowOptions,
+  type MoveOptions,
+  type MoveResult,
+} from './moves/partition-moves.ts';
+export {
+  parseReassignment,
+  reassignmentFile,
+  proposeReassignment,
+  type PlannedPartition,
+  type PlacedPartition,
+  type MoveThrottle,
+} from './moves/reassignment-plan.ts';
+export { removeThrottle } from './moves/reassignment-throttle.ts';
+export {
+  currentAssignment,
+  beginReassignment,
+  verifyReassignment,
+  cancelMoves,
+  type MoveRow,
+  type ReassignmentOptions,
+} from './moves/reassignment.ts';
+export { type BrokerPlace, type WeighedPartition } from './moves/rebalance-plan.ts';
+export { planRebalance, planEvacuation, planReplacement } from './moves/replica-rebalance.ts';
+export { ANSWER_MS, type ClientConfig, type OperationContext } from './operation-context.ts';
+export { OperationError, type OperationProblem } from './operation-error.ts';
+export {
+  startingOffset,
+  type OffsetSpec,
+  type PartitionRange,
+  type StartingOffset,
+} from './partitions/offset-spec.ts';
+export { diagnosePartition, electPartitionLeader } from './partitions/partition-leader.ts';
+export { formatPartitions, nameOf, recordName, type RecordName } from './partitions/partition-names.ts';
+export {
+  noSuchPartition,
+  selectPartitions,
+  type TopicSelector,
+  type PartitionEnds,
+} from './partitions/partition-selection.ts';
+export {
+  unstablePartitions,
+  blockedReads,
+  findUnstablePartitions,
+  type OpenTransaction,
+  type UnstablePartition,
+  type PartitionEnd,
+} from './partitions/unstable-partitions.ts';
+export { closeDeadJobs } from './queues/dead-jobs.ts';
+export { queueOverview, inspectQueue, setQueuePaused, requireQueue, type QueueRow } from './queues/queues.ts';
+export {
+  MAX_RECORDS_PER_LINE,
+  formatReceiptLine,
+  parseReceiptLine,
+  type ReceiptLine,
+} from './receipts/receipt-line.ts';
+export {
+  VERDICTS,
+  type LogReader,
+  type LogBounds,
+  type ReadRecords,
+  type Verdict,
+  type Finding,
+  type VerifierOptions,
+  type Verification,
+} from './receipts/receipt-verifier.ts';
+export { ReceiptWindows, type NumberedReceipt, type WindowLimits } from './receipts/receipt-windows.ts';
+export { RecordChecksum } from './receipts/record-checksum.ts';
+export { verifyReceipts, type VerifySummary } from './receipts/verify-receipts.ts';
+export { deletionNote, type PartitionStart } from './records/deleted-records.ts';
+export {
+  type ConsumerGroupProgress,
+  type ShareGroupProgress,
+  type GroupProgress,
+  type TraceGap,
+} from './records/group-progress.ts';
+export { readRecord, noRecordAt, type StoredRecord } from './records/one-record.ts';
+export {
+  resolveSpans,
+  requirePartitions,
+  topicSpans,
+  type Span,
+  type RangeOptions,
+} from './records/record-range.ts';
+export {
+  searchRecords,
+  searchSelectors,
+  type SpanSearch,
+  type SearchedPart,
+  type SearchOptions,
+} from './records/record-search.ts';
+export { readTrace, type RecordTrace } from './records/record-trace.ts';
+export { type HeaderView, type RecordView } from './records/record-view.ts';
+export { type RecordTransaction } from './records/transaction-outcome.ts';
+export { planRecordDeletion, type Deletion } from './topics/record-deletion.ts';
+export { prepareCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
+export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/topic-inspection.ts';
+export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';

@@ -1,0 +1,188 @@
+// The manifest, a YAML document with topics, ACLs and quotas. The whole document is
+// validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
+import type { AclEntry, QuotaDescription } from '@tidemark/client';
+import { formatSetting, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
+import { invalidInput } from '../operation-error.ts';
+import { checkAcl } from './acl-entry.ts';
+
+export interface TopicManifest {
+  readonly name: string;
+  /** If absent, new topics get the cluster's default, and existing ones keep their partitions. */
+  readonly partitions?: number;
+  readonly replicas?: number;
+  /** All settings that differ from the cluster's. If absent, the settings of an existing topic are not changed. */
+  readonly configs?: Readonly<Record<string, string>>;
+}
+
+export interface Manifest {
+  readonly topics: readonly TopicManifest[];
+  /** If absent, this file does not manage ACLs. */
+  readonly acls?: readonly AclEntry[];
+  /** If absent, this file does not manage quotas. */
+  readonly quotas?: readonly QuotaDescription[];
+}
+
+/** The file is read into memory as a whole. The limit allows about 100,000 topics. */
+export const MAX_MANIFEST_BYTES = 16 * 1024 * 1024;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const ACL_DEFAULTS = { patternType: 'literal', host: '*', permission: 'allow' } as const;
+const ACL_FIELDS = [
+  'resourceType',
+  'resourceName',
+  'patternType',
+  'principal',
+  'host',
+  'operation',
+  'permission',
+] as const;
+
+/** Parses YAML or JSON. Throws an `OperationError` with the location of the first error. */
+export async function parseManifest(text: string, source: string): Promise<Manifest> {
+  const { parse, YAMLParseError } = await import('yaml');
+  let value: unknown;
+  try {
+    value = parse(text, { maxAliasCount: 0 });
+  } catch (error) {
+    if (error instanceof YAMLParseError || error instanceof ReferenceError) {
+      throw invalidInput(`${source} is not valid YAML: ${error.message.trimEnd()}`);
+    }
+    throw error;
+  }
+  const root = fieldsOf(value, source, ['topics', 'acls', 'quotas']);
+  const topics = listOf(root['topics'], 'topics').map(topicOf);
+  requireUnique(
+    topics.map(({ name }) => name),
+    'topics',
+  );
+  const quotas = root['quotas'] === undefined ? undefined : listOf(root['quotas'], 'quotas').map(quotaOf);
+  // Of two for the same clients only one would count.
+  requireUnique((quotas ?? []).map(targetName), 'quotas');
+  return {
+    topics,
+    ...(root['acls'] === undefined ? {} : { acls: listOf(root['acls'], 'acls').map(aclOf) }),
+    ...(quotas === undefined ? {} : { quotas }),
+  };
+}
+
+function topicOf(value: unknown, index: number): TopicManifest {
+  const where = `topics[${index}]`;
+  const fields = fieldsOf(value, where, ['name', 'partitions', 'replicas', 'configs']);
+  const configs = fields['configs'];
+  return {
+    name: textOf(fields['name'], `${where}.name`),
+    ...countOf(fields, 'partitions', where),
+    ...countOf(fields, 'replicas', where),
+    ...(configs === undefined ? {} : { configs: configsOf(configs, `${where}.configs`) }),
+  };
+}
+
+function configsOf(value: unknown, where: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(fieldsOf(value ?? {}, where)).map(([name, setting]) => {
+      const isScalar = ['string', 'number', 'boolean'].includes(typeof setting);
+      if (!isScalar) throw invalidInput(`${where}.${name} must be a string, a number or a boolean`);
+      // Parsing integers above 2^53 has already lost digits.
+      if (typeof setting === 'number' && Number.isInteger(setting) && !Number.isSafeInteger(setting)) {
+        throw invalidInput(`${where}.${name} is too large for a YAML number`, 'put it in quotes');
+      }
+      return [name, asBrokersShow(name, String(setting))];
+    }),
+  );
+}
+
+/** Converts `7d` to `604800000`, so that another notation of the same value is not a change. Brokers reject invalid values. */
+function asBrokersShow(name: string, text: string): string {
+  const spec = specOf(topicConfigs, name);
+  const parsed = spec === undefined ? undefined : parseConfigValue(spec, text);
+  return parsed?.ok === true ? formatSetting(spec!, parsed.value) : text;
+}
+
+function aclOf(value: unknown, index: number): AclEntry {
+  const where = `acls[${index}]`;
+  const fields = { ...ACL_DEFAULTS, ...fieldsOf(value, where, ACL_FIELDS) };
+  const text = (name: (typeof ACL_FIELDS)[number]): string =>
+    textOf((fields as Fields)[name], `${where}.${name}`);
+  const acl = {
+    resourceType: text('resourceType'),
+    resourceName: text('resourceName'),
+    patternType: text('patternType'),
+    principal: text('principal'),
+    host: text('host'),
+    operation: text('operation'),
+    permission: text('permission'),
+  };
+  checkAcl(acl, where);
+  return acl;
+}
+
+function quotaOf(value: unknown, index: number): QuotaDescription {
+  const where = `quotas[${index}]`;
+  const { user, clientId, ip, values } = fieldsOf(value, where, ['user', 'clientId', 'ip', 'values']);
+  if (user === undefined && clientId === undefined && ip === undefined) {
+    throw invalidInput(
+      `${where} names neither a user nor a clientId nor an ip`,
+      'an empty name is the default quota',
+    );
+  }
+  const limits = Object.entries(fieldsOf(values, `${where}.values`)).map(([name, limit]) => {
+    if (typeof limit === 'number' && Number.isFinite(limit)) return [name, limit] as const;
+    throw invalidInput(`${where}.values.${name} must be a number`);
+  });
+  return {
+    ...(user === undefined ? {} : { user: textOf(user, `${where}.user`, true) }),
+    ...(clientId === undefined ? {} : { clientId: textOf(clientId, `${where}.clientId`, true) }),
+    ...(ip === undefined ? {} : { ip: textOf(ip, `${where}.ip`, true) }),
+    values: Object.fromEntries(limits),
+  };
+}
+
+function fieldsOf(value: unknown, where: string, allowed?: readonly string[]): Fields {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+    throw invalidInput(`${where} must be a mapping of names to values`);
+  }
+  const unknown = Object.keys(value).find((name) => allowed?.includes(name) === false);
+  if (unknown === undefined) return value as Fields;
+  throw invalidInput(`${where} has an unknown field "${unknown}"`, `it can have ${allowed!.join(', ')}`);
+}
+
+function listOf(value: unknown, where: string): readonly unknown[] {
+  if (value === undefined || value === null) return [];
+  if (Array.isArray(value)) return value;
+  throw invalidInput(`${where} must be a list`);
+}
+
+function textOf(value: unknown, where: string, canBeEmpty = false): string {
+  if (typeof value === 'string' && (canBeEmpty || value !== '')) return value;
+  if (typeof value === 'number')
+    throw invalidInput(`${where} must be a string, not a number`, 'put it in quotes');
+  throw invalidInput(`${where} is missing or not a string`);
+}
+
+function countOf(
+  fields: Fields,
+  name: 'partitions' | 'replicas',
+  where: string,
+): Readonly<Record<string, number>> {
+  const value = fields[name];
+  if (value === undefined) return {};
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value > 0) return { [name]: value };
+  throw invalidInput(`${where}.${name} must be a whole number of at least 1`);
+}
+
+/** `user ann client app`, as a plan shows it. */
+export const targetName = ({ user, clientId, ip }: QuotaDescription): string =>
+  [
+    ...(user === undefined ? [] : [`user ${user || '(default)'}`]),
+    ...(clientId === undefined ? [] : [`client ${clientId || '(default)'}`]),
+    ...(ip === undefined ? [] : [`ip ${ip || '(default)'}`]),
+  ].join(' ');
+
+function requireUnique(names: readonly string[], where: string): void {
+  const seen = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name)) throw invalidInput(`${where} has "${name}" twice`);
+    seen.add(name);
+  }
+}

@@ -1,0 +1,86 @@
+// Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the displayed plan is the one that is
+// applied.
+import { nameOf } from '../partitions/partition-names.ts';
+import type { PlannedPartition } from './reassignment-plan.ts';
+
+/** Brokers that are drained or fenced get no additional leaders. */
+export interface BrokerStates {
+  readonly isDrained: (id: number) => boolean;
+  readonly isFenced: (id: number) => boolean;
+}
+
+/** A partition with its current leader, which is -1 if there is none. */
+export interface LedPartition extends PlannedPartition {
+  readonly leaderId: number;
+}
+
+export interface LeaderChange {
+  readonly topic: string;
+  readonly partition: number;
+  readonly leaderId: number;
+  /** Equals `leaderId` if only the order of the replicas changes. */
+  readonly newLeaderId: number;
+  readonly from: readonly number[];
+  readonly to: readonly number[];
+}
+
+const ALL_UP: BrokerStates = { isDrained: () => false, isFenced: () => false };
+
+/** The controller elects the first replica on a broker that is not drained. */
+const preferredLeader = (replicas: readonly number[], { isDrained }: BrokerStates): number =>
+  replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
+
+/**
+ * Balances the number of preferred leaders by reordering replicas. The leadership of a partition goes to the replica whose broker has the
+ * fewest so far. If there is no better broker, the preferred leader stays the same.
+ */
+export function balanceLeaderPlan(
+  partitions: readonly PlannedPartition[],
+  states: BrokerStates = ALL_UP,
+): readonly PlannedPartition[] {
+  const leads = new Map<number, number>();
+  const leadsOf = (id: number): number => leads.get(id) ?? 0;
+  for (const { replicas } of partitions) {
+    const first = preferredLeader(replicas, states);
+    leads.set(first, leadsOf(first) + 1);
+  }
+  const changed = new Map<PlannedPartition, readonly number[]>();
+  // Each pass moves leaderships to brokers that have at least two fewer, until no such move is left.
+  for (let isMoving = true; isMoving;) {
+    isMoving = false;
+    for (const partition of partitions) {
+      const replicas = changed.get(partition) ?? partition.replicas;
+      const first = preferredLeader(replicas, states);
+      const next = replicas
+        .filter((id) => !states.isDrained(id) && !states.isFenced(id))
+        .reduce((least, id) => (leadsOf(id) < leadsOf(least) ? id : least), first);
+      if (leadsOf(first) - leadsOf(next) < 2) continue;
+      changed.set(partition, [next, ...replicas.filter((id) => id !== next)]);
+      leads.set(first, leadsOf(first) - 1);
+      leads.set(next, leadsOf(next) + 1);
+      isMoving = true;
+    }
+  }
+  return [...changed]
+    .filter(([{ replicas }, after]) => preferredLeader(replicas, states) !== preferredLeader(after, states))
+    .map(([{ topic, partition }, replicas]) => ({ topic, partition, replicas }));
+}
+
+/**
+ * Lists what changes when `plan` is applied and all preferred leaders are elected afterwards. That includes partitions that are not in the
+ * plan, but are led by another replica than the preferred one. Fenced brokers cannot be elected. Others can as soon as they are in sync.
+ */
+export function leaderChanges(
+  partitions: readonly LedPartition[],
+  plan: readonly PlannedPartition[],
+  states: BrokerStates = ALL_UP,
+): readonly LeaderChange[] {
+  const planned = new Map(plan.map((each) => [nameOf(each), each.replicas]));
+  return partitions.flatMap(({ topic, partition, leaderId, replicas: from }) => {
+    const to = planned.get(nameOf({ topic, partition })) ?? from;
+    const preferred = preferredLeader(to, states);
+    const newLeaderId = states.isFenced(preferred) ? leaderId : preferred;
+    if (to === from && newLeaderId === leaderId) return [];
+    return [{ topic, partition, leaderId, newLeaderId, from, to }];
+  });
+}

@@ -1,0 +1,211 @@
+// Previews, starts and follows the moves of a plan. Moves that have started continue when the signal is aborted.
+import { setTimeout } from 'node:timers/promises';
+import type { Admin } from '@tidemark/client';
+import type { TidemarkError } from '@tidemark/core';
+import { OperationError } from '../operation-error.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+import { currentTopics } from '../partitions/partition-selection.ts';
+import {
+  targetReplicas,
+  throttleOf,
+  type PlacedPartition,
+  type PlannedPartition,
+} from './reassignment-plan.ts';
+import { hasThrottle, removeThrottle, setThrottle } from './reassignment-throttle.ts';
+import type { WeighedPartition } from './rebalance-plan.ts';
+
+export interface MovePreview {
+  readonly topic: string;
+  readonly partition: number;
+  readonly from: readonly number[];
+  readonly to: readonly number[];
+  /** Bytes to copy to brokers that do not have a replica yet. */
+  readonly copiedBytes: number;
+}
+
+/** The controller's limit for one request (MAX_CHANGED_PARTITIONS). */
+const MOVES_PER_REQUEST = 1_000;
+
+const LOOK_EVERY_MS = 1_000;
+
+const LOOKS = 3;
+
+/** The current state of a partition with its size. */
+export interface SizedPartition extends PlacedPartition {
+  /** Size of the largest replica, or 0 if no broker responded. */
+  readonly sizeBytes: number;
+}
+
+export const weighedBySize = (place: SizedPartition): WeighedPartition => ({
+  ...place,
+  weight: place.sizeBytes,
+});
+
+/**
+ * Returns the replicas and sizes of partitions, as they will be after all moves in progress. Without topics, those of all topics including
+ * internal ones.
+ */
+export async function placedPartitions(
+  admin: Admin,
+  timeoutMs: number,
+  topics: readonly string[] = [],
+): Promise<readonly SizedPartition[]> {
+  const found = await currentTopics(admin, topics);
+  // A frozen broker must not hold up the operation that replaces it: other brokers know the sizes of its partitions.
+  const { replicas } = await admin.describeReplicas(topics, { timeoutMs });
+  const sizes = new Map<string, number>();
+  for (const each of replicas) {
+    if (each.error === undefined)
+      sizes.set(nameOf(each), Math.max(sizes.get(nameOf(each)) ?? 0, each.sizeBytes));
+  }
+  return found.flatMap(({ name, partitions, error }) => {
+    if (error !== undefined) throw error;
+    return partitions.map((each) => ({
+      topic: name,
+      partition: each.partition,
+      replicas: targetReplicas(each),
+      addingReplicas: each.addingReplicas,
+      sizeBytes: sizes.get(nameOf({ topic: name, partition: each.partition })) ?? 0,
+    }));
+  });
+}
+
+/** `places` is the current state, and contains every partition of `plan`. */
+export interface MovePlan {
+  readonly places: readonly SizedPartition[];
+  readonly plan: readonly PlannedPartition[];
+}
+
+export function previewMoves({ places, plan }: MovePlan): readonly MovePreview[] {
+  const known = new Map(places.map((place) => [nameOf(place), place]));
+  return plan.map(({ topic, partition, replicas }): MovePreview => {
+    const { replicas: from, sizeBytes } = known.get(nameOf({ topic, partition }))!;
+    const added = replicas.filter((id) => !from.includes(id));
+    return { topic, partition, from, to: replicas, copiedBytes: added.length * sizeBytes };
+  });
+}
+
+export interface FollowOptions {
+  readonly signal: AbortSignal;
+  /** Called whenever the number of moved partitions changes. */
+  readonly onProgress?: (moved: number, total: number) => void;
+}
+
+export interface MoveOptions extends FollowOptions {
+  /** Limit of the data that each broker sends and receives for the moves. Default: no limit. */
+  readonly throttleBytesPerSecond?: number | undefined;
+  /** Called before an error is thrown, if the throttle may still be set. */
+  readonly onThrottleLeft?: () => void;
+}
+
+/** After `aborted`, the moves continue with their throttle. `missed` names the partitions whose moves were cancelled or changed. */
+export type MoveResult =
+  | { readonly status: 'complete' | 'aborted' }
+  | { readonly status: 'incomplete'; readonly missed: readonly string[] };
+
+/** Sets the throttle, moves the partitions and removes the throttle. Call `requireNoMoves` first. */
+export async function executeMoves(
+  admin: Admin,
+  { places, plan }: MovePlan,
+  options: MoveOptions,
+): Promise<MoveResult> {
+  const { throttleBytesPerSecond: throttle, signal } = options;
+  const topics = [...new Set(plan.map(({ topic }) => topic))];
+  let isThrottled = false;
+  try {
+    if (throttle === undefined) {
+      // Left by a process that was killed: it would slow these moves down, too.
+      if (await hasThrottle(admin, topics)) await removeThrottle(admin, topics);
+    } else {
+      isThrottled = true;
+      await setThrottle(admin, throttleOf(places, plan), throttle);
+    }
+    const { started, refused } = await startMoves(admin, plan, signal);
+    if (started > 0 && !(await followMoves(admin, started, options))) {
+      isThrottled = false;
+      return { status: 'aborted' };
+    }
+    if (isThrottled) await removeThrottle(admin, topics);
+    isThrottled = false;
+    if (refused !== undefined) throw refused;
+  } finally {
+    if (isThrottled) options.onThrottleLeft?.();
+  }
+  return checkMoved(admin, plan);
+}
+
+/** Fails if any partitions are being moved. The controller could replace these moves, and the result would differ from the plan shown. */
+export async function requireNoMoves(admin: Admin): Promise<void> {
+  const ongoing = await admin.listPartitionReassignments();
+  if (ongoing.length === 0) return;
+  throw new OperationError(
+    { type: 'moves-in-progress' },
+    `${ongoing.length} other partitions are being moved`,
+  );
+}
+
+/** Stops at the first request of which a move is refused, and when it is interrupted. */
+export async function startMoves(
+  admin: Admin,
+  plan: readonly PlannedPartition[],
+  signal: AbortSignal,
+): Promise<{ readonly started: number; readonly refused: TidemarkError | undefined }> {
+  let started = 0;
+  for (let at = 0; at < plan.length && !signal.aborted; at += MOVES_PER_REQUEST) {
+    const outcomes = await admin.reassignPartitions(
+      plan
+        .slice(at, at + MOVES_PER_REQUEST)
+        .map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas })),
+    );
+    started += outcomes.filter(({ error }) => error === undefined).length;
+    const refused = outcomes.find(({ error }) => error !== undefined)?.error;
+    if (refused !== undefined) return { started, refused };
+  }
+  return { started, refused: undefined };
+}
+
+/** A move also ends when an operator cancels it. Partitions that were deleted meanwhile do not count. */
+async function checkMoved(admin: Admin, plan: readonly PlannedPartition[]): Promise<MoveResult> {
+  const wanted = new Map(plan.map((each) => [nameOf(each), each.replicas.join()]));
+  const missed = await misplacedPartitions(admin, (name, replicas) => {
+    const expected = wanted.get(name);
+    return expected !== undefined && expected !== replicas.join();
+  });
+  return missed.length === 0 ? { status: 'complete' } : { status: 'incomplete', missed };
+}
+
+/** Names of the partitions for which `isMisplaced` holds. A broker may learn of a move a moment late, so others are asked, too. */
+export async function misplacedPartitions(
+  admin: Admin,
+  isMisplaced: (name: string, replicas: readonly number[]) => boolean,
+): Promise<readonly string[]> {
+  let found: readonly string[] = [];
+  for (let look = 1; look <= LOOKS; look++) {
+    if (look > 1) await setTimeout(LOOK_EVERY_MS);
+    found = (await currentTopics(admin)).flatMap(({ name: topic, partitions }) =>
+      partitions
+        .filter(({ partition, replicas }) => isMisplaced(nameOf({ topic, partition }), replicas))
+        .map(({ partition }) => nameOf({ topic, partition })),
+    );
+    if (found.length === 0) break;
+  }
+  return found;
+}
+
+/** Waits until no partition is being moved. Returns false if aborted. `total` is the number of moves that were started. */
+export async function followMoves(
+  admin: Admin,
+  total: number,
+  { signal, onProgress }: FollowOptions,
+): Promise<boolean> {
+  let shown = -1;
+  while (!signal.aborted) {
+    const left = (await admin.listPartitionReassignments()).length;
+    const done = Math.max(0, total - left);
+    if (done !== shown) onProgress?.(done, total);
+    shown = done;
+    if (left === 0) return true;
+    await setTimeout(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+  }
+  return false;
+}

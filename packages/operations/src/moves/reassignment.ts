@@ -1,0 +1,133 @@
+// Starts, verifies and cancels a reassignment without waiting for it, like the reassignment tool of Kafka.
+import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client';
+import { OperationError } from '../operation-error.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+import { currentTopics } from '../partitions/partition-selection.ts';
+import { throttleOf, type PlacedPartition, type PlannedPartition } from './reassignment-plan.ts';
+import { removeThrottle, setThrottle } from './reassignment-throttle.ts';
+
+export async function currentAssignment(
+  admin: Admin,
+  topics: readonly string[],
+): Promise<readonly PlacedPartition[]> {
+  const found = await currentTopics(admin, [...new Set(topics)]);
+  return found.flatMap(({ name, partitions, error }) => {
+    if (error !== undefined) throw error;
+    return partitions.map(({ partition, replicas, addingReplicas }) => ({
+      topic: name,
+      partition,
+      replicas,
+      addingReplicas,
+    }));
+  });
+}
+
+const countOf = ({ length }: readonly unknown[]): string =>
+  length === 1 ? '1 partition is' : `${length} partitions are`;
+
+export interface MoveRow extends PlannedPartition {
+  readonly status: string;
+  readonly message?: string;
+}
+
+export interface ReassignmentOptions {
+  /** In bytes per second. */
+  readonly throttle?: number | undefined;
+  readonly additional?: boolean;
+}
+
+/** If no move begins, removes the throttle again. */
+export async function beginReassignment(
+  admin: Admin,
+  plan: readonly PlannedPartition[],
+  { throttle: rate, additional = false }: ReassignmentOptions,
+): Promise<{ readonly outcomes: readonly PartitionOutcome[]; readonly throttle: string }> {
+  const ongoing = await admin.listPartitionReassignments();
+  if (ongoing.length > 0 && !additional) {
+    throw new OperationError({ type: 'reassignment-in-progress' }, `${countOf(ongoing)} already being moved`);
+  }
+  const topics = [...new Set(plan.map(({ topic }) => topic))];
+  const places = await currentAssignment(admin, topics);
+  const moves = plan.map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas }));
+  if (rate === undefined) return { outcomes: await admin.reassignPartitions(moves), throttle: '' };
+  let hasBegun = false;
+  try {
+    // Set the throttle before the reassignment, so that it applies from the start.
+    const throttle = await setThrottle(admin, throttleOf(places, plan), rate);
+    const outcomes = await admin.reassignPartitions(moves);
+    hasBegun = outcomes.some(({ error }) => error === undefined);
+    return { outcomes, throttle: hasBegun ? throttle : '' };
+  } finally {
+    // Moves in progress keep their throttle. They may include these, if the response was lost.
+    if (!hasBegun && (await admin.listPartitionReassignments()).length === 0) {
+      await removeThrottle(admin, topics);
+    }
+  }
+}
+
+/** Returns the status of each partition. Removes the throttles when no moves are left in the cluster. */
+export async function verifyReassignment(
+  admin: Admin,
+  plan: readonly PlannedPartition[],
+  { preserveThrottles }: { readonly preserveThrottles: boolean },
+): Promise<{ readonly rows: readonly MoveRow[]; readonly throttle: string }> {
+  const topics = [...new Set(plan.map(({ topic }) => topic))];
+  const ongoing = await admin.listPartitionReassignments();
+  const places = await currentAssignment(admin, topics);
+  const moving = new Map(ongoing.map((move) => [nameOf(move), move]));
+  const now = new Map(places.map((place) => [nameOf(place), place]));
+  return {
+    rows: plan.map((each) => ({
+      ...each,
+      ...statusOf(each, moving.get(nameOf(each)), now.get(nameOf(each))),
+    })),
+    throttle:
+      ongoing.length > 0
+        ? `throttles were not removed: ${countOf(ongoing)} being moved`
+        : preserveThrottles
+          ? 'throttles were not removed'
+          : await removeThrottle(admin, topics),
+  };
+}
+
+function statusOf(
+  { replicas }: PlannedPartition,
+  move: OngoingMove | undefined,
+  place: PlacedPartition | undefined,
+): { readonly status: string; readonly message?: string } {
+  if (move !== undefined) {
+    return { status: 'moving', message: `adding ${move.addingReplicas.join(',') || '-'}` };
+  }
+  if (place === undefined) return { status: 'missing', message: 'the partition does not exist' };
+  if (place.replicas.join() === replicas.join()) return { status: 'complete' };
+  return {
+    status: 'different',
+    message: `the partition is not being moved, and its replicas are ${place.replicas.join(',')}`,
+  };
+}
+
+/** Cancels the moves of `plan` that are in progress. Removes the throttles unless other moves remain. */
+export async function cancelMoves(
+  admin: Admin,
+  plan: readonly PlannedPartition[],
+  { preserveThrottles }: { readonly preserveThrottles: boolean },
+): Promise<{
+  readonly moving: readonly PlannedPartition[];
+  readonly outcomes: readonly PartitionOutcome[];
+  readonly throttle: string;
+}> {
+  const ongoing = await admin.listPartitionReassignments();
+  const names = new Set(ongoing.map(nameOf));
+  const found = plan.filter((each) => names.has(nameOf(each)));
+  const taken = found.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
+  const results = taken.length === 0 ? [] : await admin.reassignPartitions(taken);
+  const topics = [...new Set(plan.map(({ topic }) => topic))];
+  const failed = results.some(({ error }) => error !== undefined);
+  const others = ongoing.length - found.length;
+  const keeps = preserveThrottles || failed || others > 0;
+  return {
+    moving: found,
+    outcomes: results,
+    throttle: keeps ? 'throttles were not removed' : await removeThrottle(admin, topics),
+  };
+}

@@ -1,0 +1,86 @@
+// Reads the state of the cluster, and plans moves that balance, empty or replace brokers. Changes nothing.
+import { setTimeout } from 'node:timers/promises';
+import type { Admin, BrokerInfo } from '@tidemark/client';
+import { hostLookup } from '@tidemark/core';
+import { availableBrokers } from '../cluster/brokers.ts';
+import { OperationError } from '../operation-error.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+import { placedPartitions, weighedBySize, type MovePlan, type SizedPartition } from './partition-moves.ts';
+import { balanceReplicaPlan, evacuationPlan, replacementPlan } from './rebalance-plan.ts';
+
+/** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
+const SAMPLE_MS = 5_000;
+
+/** Write rate of each partition in bytes per second, measured by its growth. A partition that shrank counts as idle. */
+async function loadsOf(
+  admin: Admin,
+  timeoutMs: number,
+  before: readonly SizedPartition[],
+): Promise<ReadonlyMap<string, number>> {
+  await setTimeout(SAMPLE_MS);
+  const after = await placedPartitions(admin, timeoutMs);
+  const sizes = new Map(before.map((place) => [nameOf(place), place.sizeBytes]));
+  return new Map(
+    after.map((place) => {
+      const grown = place.sizeBytes - (sizes.get(nameOf(place)) ?? place.sizeBytes);
+      return [nameOf(place), Math.max(0, grown) / (SAMPLE_MS / 1_000)];
+    }),
+  );
+}
+
+/** Measuring the load takes 5 s. `timeoutMs` applies to each broker. */
+export async function planRebalance(
+  admin: Admin,
+  options: { readonly by: 'disk' | 'load'; readonly maxMoves: number },
+  timeoutMs: number,
+): Promise<MovePlan> {
+  const places = await placedPartitions(admin, timeoutMs);
+  const cluster = await admin.describeCluster();
+  const loads = options.by === 'load' ? await loadsOf(admin, timeoutMs, places) : undefined;
+  const weighed = places.map((place) =>
+    loads === undefined ? weighedBySize(place) : { ...place, weight: loads.get(nameOf(place)) ?? 0 },
+  );
+  const plan = balanceReplicaPlan(
+    weighed,
+    availableBrokers(cluster),
+    options.maxMoves,
+    hostLookup(cluster.nodes),
+  );
+  return { places, plan };
+}
+
+/** Plans to move all replicas away from a broker. */
+export async function planEvacuation(admin: Admin, id: number, timeoutMs: number): Promise<MovePlan> {
+  const cluster = await admin.describeCluster();
+  const others = availableBrokers(cluster).filter((each) => each.id !== id);
+  const places = await placedPartitions(admin, timeoutMs);
+  const plan = evacuationPlan(places.map(weighedBySize), id, others, hostLookup(cluster.nodes));
+  return { places, plan };
+}
+
+/** Plans to move all replicas from `old` to `next`. */
+export async function planReplacement(
+  admin: Admin,
+  old: BrokerInfo,
+  next: BrokerInfo,
+  timeoutMs: number,
+): Promise<MovePlan> {
+  if (next.fenced) {
+    throw new OperationError(
+      { type: 'broker-fenced' },
+      `broker ${next.id} is fenced and cannot take replicas`,
+    );
+  }
+  const cluster = await admin.describeCluster();
+  const available = availableBrokers(cluster);
+  if (!available.some(({ id }) => id === next.id)) {
+    throw new OperationError(
+      { type: 'broker-drained', brokerId: next.id },
+      `broker ${next.id} is drained and cannot take replicas`,
+    );
+  }
+  const places = await placedPartitions(admin, timeoutMs);
+  const others = available.filter(({ id }) => id !== old.id);
+  const plan = replacementPlan(places.map(weighedBySize), old.id, next.id, others, hostLookup(cluster.nodes));
+  return { places, plan };
+}

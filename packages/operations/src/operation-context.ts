@@ -1,0 +1,29 @@
+// What operations need from their caller if an admin client is not enough, and the rules for details that may be missing.
+import type { Admin, ClientOptions } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+
+export type ClientConfig = Readonly<Record<string, string | number | boolean>>;
+
+export interface OperationContext {
+  /** Owned and closed by the caller. */
+  readonly admin: Admin;
+  /** Ends reading and waiting. Changes that the cluster has accepted continue. */
+  readonly signal: AbortSignal;
+  /** How long to wait for each broker if all are queried, in ms. */
+  readonly brokerTimeoutMs: number;
+  /** Options for a consumer or producer with the identity of `admin`. The caller's own settings may override `defaults`, but not `required`. */
+  clientOptions(defaults: ClientConfig, required?: ClientConfig): ClientOptions;
+}
+
+/** Default timeout in ms. Brokers answer these requests from memory, so a slower one is frozen, disconnected or down. */
+export const ANSWER_MS = 2_000;
+
+/** For details that complement other output, which must also be shown if they cannot be read. */
+export async function orNone<T>(answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof TidemarkError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,33 @@
+// Explains the state of one partition, and elects its leader.
+import {
+  explainPartition,
+  type Admin,
+  type PartitionExplanation,
+  type TopicPartition,
+} from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import { noSuchPartition } from './partition-selection.ts';
+
+export async function diagnosePartition(
+  admin: Admin,
+  { topic, partition }: TopicPartition,
+  timeoutMs: number,
+): Promise<PartitionExplanation> {
+  const situations = await admin.describePartitions([topic], { timeoutMs });
+  const situation = situations.find((each) => each.partition === partition);
+  if (situation === undefined) throw noSuchPartition(topic, partition, situations.length);
+  return explainPartition(situation);
+}
+
+/** Returns the leader after the election, or -1 if there is none yet. An unclean election can lose records. */
+export async function electPartitionLeader(
+  admin: Admin,
+  { topic, partition }: TopicPartition,
+  type: 'preferred' | 'unclean',
+): Promise<number> {
+  const [outcome] = await admin.electLeaders(type, [{ topic, partition }]);
+  if (outcome === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the answer is empty');
+  if (outcome.error !== undefined && outcome.error.error !== 'ELECTION_NOT_NEEDED') throw outcome.error;
+  const found = await admin.describeTopic(topic);
+  return found.partitions.find((each) => each.partition === partition)?.leaderId ?? -1;
+}

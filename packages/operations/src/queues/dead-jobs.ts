@@ -1,0 +1,28 @@
+// Resends or discards the dead jobs of a queue.
+import type { Admin } from '@tidemark/client';
+import { recordName, type RecordName } from '../partitions/partition-names.ts';
+import { requireQueue } from './queues.ts';
+
+/** `notOpen` names the records and IDs that are not dead jobs, or were already resent or discarded. */
+export async function closeDeadJobs(
+  admin: Admin,
+  queue: string,
+  action: 'discard' | 'resend',
+  jobs: 'all' | { readonly locations: readonly RecordName[]; readonly ids: readonly string[] },
+): Promise<{ readonly count: number; readonly notOpen: readonly string[] }> {
+  await requireQueue(admin, queue);
+  if (jobs === 'all') return { count: await admin.jobs.closeAll(queue, action), notOpen: [] };
+  const { locations, ids } = jobs;
+  const notOpen: string[] = [];
+  let closed = 0;
+  for (const record of locations) {
+    if (await admin.jobs.close(queue, action, { record })) closed++;
+    else notOpen.push(recordName(record));
+  }
+  for (const id of new Set(ids)) {
+    const job = await admin.jobIds.find(queue, id);
+    if (job?.state === 'dead' && (await admin.jobs.close(queue, action, job))) closed++;
+    else notOpen.push(id);
+  }
+  return { count: closed, notOpen };
+}

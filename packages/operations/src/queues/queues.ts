@@ -1,0 +1,103 @@
+// Lists, describes, pauses and resumes queues.
+import type { Admin, JobCounts, JobWorker, UnreachableBroker } from '@tidemark/client';
+import {
+  PAUSED_CONFIG,
+  RATE_LIMIT_MAX_CONFIG,
+  RATE_LIMIT_WINDOW_CONFIG,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+} from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { OperationError } from '../operation-error.ts';
+
+export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
+  readonly name: string;
+  readonly isUpperBound: boolean;
+  readonly oldestWaitingAgeMs: number | null;
+  readonly isPaused: boolean;
+  readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
+}
+
+type OnUnreachable = (broker: UnreachableBroker) => void;
+
+/** `onUnreachable` is called for each broker whose queues may be missing. */
+export async function queueOverview(
+  admin: Admin,
+  onUnreachable: OnUnreachable,
+): Promise<readonly QueueRow[]> {
+  const found: QueueRow[] = [];
+  for (const name of await queueNames(admin, onUnreachable)) found.push(await rowOf(admin, name));
+  return found;
+}
+
+/** Before its first worker, a queue has no group, but its topic keeps records for it. */
+async function queueNames(admin: Admin, onUnreachable: OnUnreachable): Promise<readonly string[]> {
+  const [{ groups, incomplete }, topics] = await Promise.all([admin.listGroups(), admin.listTopics()]);
+  for (const broker of incomplete) onUnreachable(broker);
+  if (topics.length === 0) return [];
+  const shareGroups = new Set(groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId));
+  const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
+  return (await admin.describeConfigs(resources, [RETENTION_GROUPS_CONFIG]))
+    .filter(
+      ({ resource: { name }, entries }) =>
+        shareGroups.has(name) || retentionGroupsOf(entries[0]?.value).includes(name),
+    )
+    .map(({ resource }) => resource.name)
+    .sort();
+}
+
+export async function inspectQueue(
+  admin: Admin,
+  name: string,
+): Promise<QueueRow & { readonly deadLetterTopic: string | null; readonly workers: readonly JobWorker[] }> {
+  await requireQueue(admin, name);
+  const [deadLetterTopic = null] = await admin.deadLetters.topics([name]);
+  return {
+    ...(await rowOf(admin, name)),
+    deadLetterTopic,
+    workers: await workersOf(admin, name),
+  };
+}
+
+export async function setQueuePaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
+  // The settings of a group can be changed before it exists, so a misspelled name would succeed.
+  await requireQueue(admin, name);
+  const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
+  const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
+  if (altered?.error !== undefined) throw altered.error;
+}
+
+async function controlsOf(admin: Admin, name: string): Promise<Pick<QueueRow, 'isPaused' | 'rateLimit'>> {
+  const [described] = await admin.describeConfigs([{ type: 'group', name }]);
+  if (described!.error !== undefined) throw described!.error;
+  const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
+  const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));
+  const perMs = Number(values.get(RATE_LIMIT_WINDOW_CONFIG));
+  const isLimited = max > 0 && Number.isSafeInteger(max);
+  return { isPaused: values.get(PAUSED_CONFIG) === 'true', rateLimit: isLimited ? { max, perMs } : null };
+}
+
+async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
+  const { counts, oldestWaitingAgeMs = null } = await admin.jobs.status(name);
+  const controls = await controlsOf(admin, name);
+  return { name, ...counts, isUpperBound: counts.isUpperBound ?? false, oldestWaitingAgeMs, ...controls };
+}
+
+async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker[]> {
+  try {
+    const { members } = await admin.describeGroup(name);
+    return members.map(({ memberId, clientId, clientHost: host }) => ({ memberId, clientId, host }));
+  } catch (error) {
+    if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return [];
+    throw error;
+  }
+}
+
+/** Rejects a misspelled name, also in a cluster that creates topics on first use. */
+export async function requireQueue(admin: Admin, name: string): Promise<void> {
+  const [described] = await admin.describeTopics([name], { skipTopicCreation: true });
+  const { error } = described!;
+  if (error === undefined) return;
+  if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+  throw new OperationError({ type: 'unknown-queue' }, `queue ${name} does not exist`);
+}

@@ -1,0 +1,42 @@
+// Explains why the first records of partitions are missing: when the oldest remaining ones were written, and the topic's retention.
+import type { Admin, TopicPartition } from '@tidemark/client';
+import { orNone } from '../operation-context.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+
+export interface PartitionStart extends TopicPartition {
+  readonly startOffset: number;
+}
+
+const RETENTION = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const;
+
+/** One clause without a final full stop. All partitions must be of one topic, and their first records must have been deleted. */
+export async function deletionNote(admin: Admin, starts: readonly PartitionStart[]): Promise<string> {
+  const [first] = starts;
+  const { topic, partition, startOffset } = first!;
+  const [[oldest], retention] = await Promise.all([
+    // Only records without a timestamp are older.
+    admin.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }]),
+    retentionOf(admin, topic),
+  ]);
+  const time = oldest!.offset === -1 ? '' : ` (${timeText(oldest!.timestampMs)})`;
+  const others =
+    starts.length === 1
+      ? ''
+      : `, and ${(starts.length - 1).toLocaleString('en-US')} other partitions lack records, too`;
+  return `${nameOf(first!)} starts at offset ${startOffset}${time}${others}${retention === '' ? '' : `; ${retention}`}`;
+}
+
+/** For example `retention.ms=604800000`. Empty if the user must not see the settings. */
+async function retentionOf(admin: Admin, topic: string): Promise<string> {
+  const described = await orNone(admin.describeConfigs([{ type: 'topic', name: topic }], RETENTION));
+  return RETENTION.flatMap((name) => {
+    const entry = described?.[0]?.entries.find((each) => each.name === name);
+    return entry === undefined ? [] : [`${name}=${entry.value}`];
+  }).join(', ');
+}
+
+/** Producers can set timestamps that are outside the range of dates. */
+function timeText(timestampMs: number): string {
+  const date = new Date(timestampMs);
+  return Number.isNaN(date.getTime()) ? String(timestampMs) : date.toISOString();
+}

@@ -1,0 +1,159 @@
+// Finds out how far the groups of a topic are with one of its records.
+import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import { deletedTopicCheck, readDeadLetters } from '../dead-letters/dead-letters.ts';
+import { memberName } from '../groups/group-diagnosis.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { nameOf, type RecordName } from '../partitions/partition-names.ts';
+
+interface Progress {
+  readonly groupId: string;
+  /** The member that reads the partition, or that has locked the record. Empty if there is none. */
+  readonly member: string;
+}
+
+export interface ConsumerGroupProgress extends Progress {
+  readonly type: 'consumer';
+  /** `passed`: the committed offset is after the record. */
+  readonly state: 'passed' | 'pending';
+  /** -1 if the group has not committed an offset in the partition. */
+  readonly committedOffset: number;
+}
+
+export interface ShareGroupProgress extends Progress {
+  readonly type: 'share';
+  readonly state: ShareRecordInfo['state'];
+  readonly deliveryCount: number;
+  /** When the lock expires or the next delivery is due, in ms since the Unix epoch. */
+  readonly untilTimestampMs: number | undefined;
+  readonly deadLetter: { readonly record: string; readonly reason: string } | undefined;
+}
+
+export type GroupProgress = ConsumerGroupProgress | ShareGroupProgress;
+
+/** Number of groups that are described concurrently. */
+const AT_ONCE = 16;
+
+/** A part of a trace that could not be read. */
+export type TraceGap =
+  | { readonly type: 'groups' | 'replica'; readonly broker: UnreachableBroker }
+  | { readonly type: 'group'; readonly groupId: string; readonly error: TidemarkError };
+
+/** The groups that read the partition of the record. */
+export async function groupProgress(
+  context: OperationContext,
+  record: RecordName,
+  onGap: (gap: TraceGap) => void,
+): Promise<readonly GroupProgress[]> {
+  const { admin } = context;
+  const listed = await admin.listGroups([], { timeoutMs: context.brokerTimeoutMs });
+  for (const each of listed.incomplete) onGap({ type: 'groups', broker: each });
+  const found: GroupProgress[] = [];
+  const describe = async ({ groupId, type }: GroupListing): Promise<GroupProgress | undefined> => {
+    try {
+      return await (type === 'share'
+        ? shareProgress(context, groupId, record)
+        : consumerProgress(admin, groupId, record));
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      onGap({ type: 'group', groupId, error });
+      return undefined;
+    }
+  };
+  for (let at = 0; at < listed.groups.length; at += AT_ONCE) {
+    const described = await Promise.all(listed.groups.slice(at, at + AT_ONCE).map(describe));
+    found.push(...described.filter((each) => each !== undefined));
+  }
+  return found;
+}
+
+async function consumerProgress(
+  admin: Admin,
+  groupId: string,
+  { topic, partition, offset }: RecordName,
+): Promise<ConsumerGroupProgress | undefined> {
+  const place = { topic, partition };
+  const [{ members }, [committed]] = await Promise.all([
+    admin.describeGroup(groupId),
+    admin.groupOffsets(groupId, [place]),
+  ]);
+  const reader = members.find(({ partitions }) => partitions.some((each) => nameOf(each) === nameOf(place)));
+  const isSubscribed = members.some(({ topics }) => topics?.includes(topic) === true);
+  if (committed === undefined && reader === undefined && !isSubscribed) return undefined;
+  const committedOffset = committed?.offset ?? -1;
+  return {
+    groupId,
+    type: 'consumer',
+    committedOffset,
+    state: committedOffset > offset ? 'passed' : 'pending',
+    member: reader === undefined ? '' : memberName(reader),
+  };
+}
+
+async function shareProgress(
+  context: OperationContext,
+  groupId: string,
+  record: RecordName,
+): Promise<ShareGroupProgress | undefined> {
+  const { admin } = context;
+  const offsets = await admin.shareGroupOffsets(groupId);
+  const place = offsets.find((each) => nameOf(each) === nameOf(record));
+  if (place === undefined) return undefined;
+  if (place.error !== undefined) throw place.error;
+  const { state, deliveryCount, memberId, remainingMs } = await stateOf(
+    admin,
+    groupId,
+    record,
+    place.startOffset,
+  );
+  const { members } = memberId === '' ? { members: [] } : await admin.describeGroup(groupId);
+  const member = members.find((each) => each.memberId === memberId);
+  const isOver = state === 'archived' || state === 'passed';
+  return {
+    groupId,
+    type: 'share',
+    state,
+    deliveryCount,
+    member: member === undefined ? memberId : memberName(member),
+    untilTimestampMs: state === 'acquired' || state === 'waiting' ? Date.now() + remainingMs : undefined,
+    deadLetter: isOver ? await deadLetterOf(context, groupId, record) : undefined,
+  };
+}
+
+const withState = (state: ShareRecordInfo['state']): ShareRecordInfo => ({
+  state,
+  deliveryCount: 0,
+  memberId: '',
+  remainingMs: 0,
+});
+
+/** Asks the leader only for records that the group may still have to process. */
+function stateOf(
+  admin: Admin,
+  groupId: string,
+  record: RecordName,
+  startOffset: number,
+): Promise<ShareRecordInfo> {
+  // No member has read the partition yet, which decides where the group starts.
+  if (startOffset < 0) return Promise.resolve(withState('unknown'));
+  if (startOffset > record.offset) return Promise.resolve(withState('passed'));
+  return admin.describeShareRecord(groupId, record);
+}
+
+async function deadLetterOf(
+  context: OperationContext,
+  groupId: string,
+  { topic, partition, offset }: RecordName,
+): Promise<ShareGroupProgress['deadLetter']> {
+  const { admin } = context;
+  const [deadLetterTopic] = await admin.deadLetters.topics([groupId]);
+  if (deadLetterTopic === undefined) return undefined;
+  const name = `${topic}:${partition}:${offset}`;
+  const isTopicDeleted = await deletedTopicCheck(admin, [name]);
+  let found: ShareGroupProgress['deadLetter'];
+  await readDeadLetters(context, groupId, ({ origin, topicId, reason, copy }) => {
+    if (origin !== name || isTopicDeleted({ origin, topicId })) return;
+    found = { record: `${nameOf(copy)}:${copy.offset}`, reason };
+  });
+  return found;
+}

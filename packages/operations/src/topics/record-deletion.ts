@@ -1,0 +1,38 @@
+// Previews which offsets `Admin.deleteRecords` would delete.
+import type { Admin, TopicPartition } from '@tidemark/client';
+import type { OffsetSpec } from '../partitions/offset-spec.ts';
+import { nameOf } from '../partitions/partition-names.ts';
+import {
+  knownRanges,
+  positionsIn,
+  selectPartitions,
+  type TopicSelector,
+} from '../partitions/partition-selection.ts';
+
+export interface Deletion extends TopicPartition {
+  readonly logStartOffset: number;
+  readonly beforeOffset: number;
+  /** Number of offsets to delete. A compacted topic may have fewer records. */
+  readonly offsets: number;
+}
+
+export async function planRecordDeletion(
+  admin: Admin,
+  selectors: readonly TopicSelector[],
+  spec: OffsetSpec,
+): Promise<readonly Deletion[]> {
+  const partitions = await selectPartitions(admin, selectors, []);
+  const ranges = await knownRanges(admin, partitions);
+  const positions = await positionsIn(admin, partitions, spec, ranges);
+  return positions.map(({ topic, partition, offset }): Deletion => {
+    const logStartOffset = ranges.get(nameOf({ topic, partition }))!.startOffset;
+    const beforeOffset = exactly(spec) ?? offset;
+    const offsets = Math.max(0, beforeOffset - logStartOffset);
+    return { topic, partition, logStartOffset, beforeOffset, offsets };
+  });
+}
+
+/** An exact offset is sent unchanged, so that the leader rejects one beyond the end of the log. */
+function exactly(spec: OffsetSpec): number | undefined {
+  return spec.kind === 'exact' ? spec.offset : undefined;
+}

@@ -1,0 +1,122 @@
+// Tests rebalance plans: they must not contain unnecessary moves or lose replicas.
+import { expect } from 'chai';
+import { hostLookup } from '@tidemark/core';
+import { balanceLeaderPlan } from '../src/moves/leader-plan.ts';
+import { proposeReassignment } from '../src/moves/reassignment-plan.ts';
+import {
+  balanceReplicaPlan,
+  evacuationPlan,
+  replacementPlan,
+  type WeighedPartition,
+} from '../src/moves/rebalance-plan.ts';
+import fc from 'fast-check';
+
+const partition = (at: number, replicas: readonly number[], weight = 1): WeighedPartition => ({
+  topic: 'orders',
+  partition: at,
+  replicas,
+  weight,
+});
+const brokers = [1, 2, 3, 4].map((id) => ({ id, rack: '' }));
+const after = (before: readonly WeighedPartition[], plan: readonly { readonly partition: number }[]) =>
+  before.map((each) => ({ ...each, ...plan.find(({ partition: at }) => at === each.partition) }));
+
+describe('plans for hosts with several brokers', () => {
+  const nodes = [1, 2, 3, 11, 12, 13].map((id) => ({ id, rack: '', hostId: `h${id % 10}` }));
+  const hostOf = hostLookup(nodes);
+  const only = (...ids: readonly number[]) => nodes.filter(({ id }) => ids.includes(id));
+  const before = [0, 1, 2, 3].map((at) => partition(at, [1, 2, 3]));
+
+  it('keep one replica on each host', () => {
+    for (const plan of [
+      // Broker 2 is fenced, but its host still has a replica.
+      balanceReplicaPlan(before, only(1, 3, 11, 12), 100, hostOf),
+      evacuationPlan(before, 3, only(1, 11, 12, 13), hostOf),
+      replacementPlan(before, 3, 11, only(1, 2, 11, 13), hostOf),
+      proposeReassignment(before, [1, 11, 12, 13], hostOf),
+    ]) {
+      expect(plan).to.not.deep.equal([]);
+      for (const { replicas } of plan) expect(replicas.map(hostOf)).to.have.members(['h1', 'h2', 'h3']);
+    }
+  });
+
+  it('fail if too few hosts are left', () => {
+    expect(() => evacuationPlan(before, 3, only(1, 2, 11, 12), hostOf)).to.throw('no other broker');
+    expect(() => proposeReassignment(before, [1, 2, 11], hostOf)).to.throw('only brokers of 2 hosts');
+  });
+});
+
+describe('rebalance plan', () => {
+  it('balances leaders by reordering as few replica lists as possible', () => {
+    const before = [0, 1, 2, 3, 4, 5].map((at) => partition(at, [1, 2, 3]));
+    const plan = balanceLeaderPlan(before);
+    expect(plan).to.have.length(4);
+    const leaders = after(before, plan).map(({ replicas }) => replicas[0]);
+    for (const id of [1, 2, 3]) expect(leaders.filter((leader) => leader === id)).to.have.length(2);
+    expect(balanceLeaderPlan(after(before, plan)), 'a second plan is empty').to.deep.equal([]);
+  });
+
+  it('balances replicas by size, and stops if nothing improves', () => {
+    const before = [partition(0, [1, 2], 100), partition(1, [1, 2], 50), partition(2, [1, 2], 50)];
+    const plan = balanceReplicaPlan(before, brokers, 100);
+    const loads = new Map(brokers.map(({ id }) => [id, 0]));
+    for (const { replicas, weight } of after(before, plan)) {
+      for (const id of replicas) loads.set(id, loads.get(id)! + weight);
+    }
+    expect([...loads.values()]).to.deep.equal([100, 100, 100, 100]);
+    expect(balanceReplicaPlan(after(before, plan), brokers, 100)).to.deep.equal([]);
+    expect(balanceReplicaPlan(before, brokers, 1)).to.have.length(1);
+  });
+
+  it('keeps the racks of a partition', () => {
+    const racked = [1, 2, 3, 4].map((id) => ({ id, rack: id < 3 ? 'a' : 'b' }));
+    const plan = balanceReplicaPlan([partition(0, [1, 3], 10), partition(1, [1, 3], 10)], racked, 100);
+    for (const { replicas } of plan) {
+      expect(new Set(replicas.map((id) => racked[id - 1]!.rack)).size).to.equal(2);
+    }
+  });
+
+  it('keeps replicas distinct and their count unchanged, and a second plan is empty', () => {
+    const replicas = fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 4 });
+    const cluster = fc.array(fc.tuple(replicas, fc.nat(1000)), { maxLength: 30 });
+    fc.assert(
+      fc.property(cluster, (drawn) => {
+        const before = drawn.map(([ids, weight], at) => partition(at, ids, weight));
+        for (const plan of [balanceLeaderPlan(before), balanceReplicaPlan(before, brokers, 1000)]) {
+          for (const each of plan) {
+            expect(new Set(each.replicas).size).to.equal(before[each.partition]!.replicas.length);
+          }
+        }
+        const leaders = after(before, balanceLeaderPlan(before));
+        expect(balanceLeaderPlan(leaders)).to.deep.equal([]);
+        const balanced = after(before, balanceReplicaPlan(before, brokers, 1000));
+        expect(balanceReplicaPlan(balanced, brokers, 1000)).to.deep.equal([]);
+      }),
+    );
+  });
+});
+
+describe('plan to empty a broker', () => {
+  it('moves its replicas to the least loaded brokers, and nothing else', () => {
+    const before = [partition(0, [1, 2]), partition(1, [2, 1]), partition(2, [2, 3])];
+    const others = brokers.filter(({ id }) => id !== 1);
+    expect(evacuationPlan(before, 1, others)).to.deep.equal([
+      { topic: 'orders', partition: 0, replicas: [4, 2] },
+      { topic: 'orders', partition: 1, replicas: [2, 3] },
+    ]);
+  });
+
+  it('moves its replicas to a given broker, or to others if that one already has the partition', () => {
+    const before = [partition(0, [1, 2]), partition(1, [4, 1]), partition(2, [2, 3])];
+    const others = brokers.filter(({ id }) => id !== 1);
+    expect(replacementPlan(before, 1, 4, others)).to.deep.equal([
+      { topic: 'orders', partition: 0, replicas: [4, 2] },
+      { topic: 'orders', partition: 1, replicas: [4, 3] },
+    ]);
+  });
+
+  it('reports a partition without enough other brokers', () => {
+    const others = [{ id: 2, rack: '' }];
+    expect(() => evacuationPlan([partition(0, [1, 2])], 1, others)).to.throw('orders:0 has 2 replicas');
+  });
+});
