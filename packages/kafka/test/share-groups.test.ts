@@ -9,8 +9,10 @@ import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 import { isLoading } from './kafka-member.ts';
+import { TransactionalProducer } from './transactional-producer.ts';
 
 const { GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP } = errorTable;
+const GROUP_RESOURCE = 32;
 
 describe('share groups over the Kafka protocol', () => {
   let broker: TestBroker;
@@ -18,7 +20,10 @@ describe('share groups over the Kafka protocol', () => {
   let topicId: string;
   const clients: KafkaClient[] = [];
   before(async () => {
-    ({ broker, context } = await startWithContext({ 'offsets.topic.num.partitions': '1' }));
+    ({ broker, context } = await startWithContext({
+      'offsets.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
+    }));
     await broker.createTopic('orders', 2);
     const { topics } = await broker.call(clusterService.GetMetadata, { topics: [{ name: 'orders' }] });
     topicId = topics[0]!.topicId;
@@ -68,6 +73,26 @@ describe('share groups over the Kafka protocol', () => {
     });
     const state = { groupState: 'Stable', groupType: 'share' };
     expect(listed).to.deep.equal([{ groupId: 'workers', protocolType: 'share', ...state }]);
+  });
+
+  it('tells an empty partition from one that starts with an open transaction', async () => {
+    await broker.createTopic('payments', 2);
+    const client = await connect();
+    const groupId = 'committed';
+    const configs = [{ name: 'share.isolation.level', value: 'read_committed', configOperation: 0 }];
+    const resources = [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }];
+    await client.ask(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+    await beat(client, 'a', 0, { groupId, subscribedTopicNames: ['payments'] });
+    const producer = new TransactionalProducer(client, 'payments');
+    await producer.init();
+    expect(await producer.send('payments', ['open'])).to.equal('ok');
+
+    const { groups } = await client.ask(messages.describeShareGroupOffsets, 1, {
+      groups: [{ groupId, topics: null }],
+    });
+    const [open, empty] = groups[0]!.topics[0]!.partitions;
+    expect(open).to.include({ startOffset: 0, lag: 0 });
+    expect(empty).to.include({ startOffset: -1, lag: -1 });
   });
 
   it('has offsets that can be changed and deleted while it has no members', async () => {

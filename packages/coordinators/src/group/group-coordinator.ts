@@ -46,10 +46,11 @@ export interface GroupCoordinatorOptions extends Omit<CoordinatorOptions, 'commi
   readonly retentionCheckMs: number;
   /** The metadata image that the local partitions have applied. */
   readonly image: () => MetadataImage;
-  /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for both. */
+  /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for all. */
   readonly shareOffsets?: {
     readonly start: (partition: UninitializedPartition) => Promise<FoundStart | Failure>;
     readonly end: (partition: SharePlace) => Promise<FoundStart | Failure>;
+    readonly highWatermark: (partition: Omit<SharePlace, 'groupId'>) => Promise<FoundStart | Failure>;
   };
 }
 
@@ -186,6 +187,12 @@ export class GroupCoordinator {
   async shareOffsets(groupId: GroupId): ReturnType<GroupPartition['shareOffsets']> {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? found : found.shareOffsets(groupId);
+  }
+
+  /** Whether a partition never had a record, not even in an open transaction. False if its leader cannot tell. */
+  async isPartitionEmpty(partition: Omit<SharePlace, 'groupId'>): Promise<boolean> {
+    const end = (await this.#options.shareOffsets?.highWatermark(partition)) ?? START;
+    return end.ok && end.offset === 0;
   }
 
   /** Lets a share group without members continue at other offsets. Creates the group if necessary. */

@@ -74,6 +74,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
         return current.ok ? starts.find({ ...partition, ...resetOf(partition.groupId) }) : current;
       },
       end: (partition) => starts.end({ ...partition, ...resetOf(partition.groupId) }),
+      highWatermark: (partition) => starts.end({ ...partition, isCommitted: false }),
     },
     onFatal: context.fatalIn('a group coordinator'),
   });

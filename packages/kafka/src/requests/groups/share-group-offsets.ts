@@ -1,6 +1,7 @@
 // DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932).
 
-import { requests } from '@tidemark/api';
+import { requests, type BrokerContext } from '@tidemark/api';
+import type { PartitionIndex, TopicId } from '@tidemark/core';
 import type { ShareGroupOffset, WireError } from '@tidemark/messages';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
@@ -110,8 +111,15 @@ const status = (error: Partial<WireError> | null | undefined) => ({
 const NO_OFFSET: ShareGroupOffset = { startOffset: -1, leaderEpoch: -1, lag: -1 };
 
 /** As in Kafka, a partition that never had a record is described without an offset. */
-const withoutEmpty = (offset: ShareGroupOffset): ShareGroupOffset =>
-  offset.startOffset === 0 && offset.lag === 0 ? { ...offset, ...NO_OFFSET } : offset;
+async function withoutEmpty({ groups }: BrokerContext, offset: ShareGroupOffset): Promise<ShareGroupOffset> {
+  if (offset.startOffset !== 0 || offset.lag !== 0) return offset;
+  // With `read_committed`, the lag is also 0 while a transaction is open at offset 0.
+  const isEmpty = await groups.isPartitionEmpty({
+    topicId: offset.topicId as TopicId,
+    partition: offset.partition as PartitionIndex,
+  });
+  return isEmpty ? { ...offset, ...NO_OFFSET } : offset;
+}
 
 function wantedOffsets(
   { topics }: DescribedGroup,
@@ -157,7 +165,8 @@ export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets,
           const { offsets = [], ...described } = await run(requests.describeShareGroupOffsets, { groupId });
           // As with OffsetFetch, a group that does not exist has no offsets.
           const error = described.error?.name === 'GROUP_ID_NOT_FOUND' ? null : described.error;
-          const found = error == null ? wantedOffsets(group, offsets.map(withoutEmpty), topicIdOf) : [];
+          const known = await Promise.all(offsets.map((offset) => withoutEmpty(context, offset)));
+          const found = error == null ? wantedOffsets(group, known, topicIdOf) : [];
           return { groupId, topics: topicAnswers(found), ...status(error) };
         }),
       ),
