@@ -72,6 +72,7 @@ async function run(values: Options): Promise<Verdict> {
   async function order(what: Order): Promise<void> {
     clients.send(what);
     const [done] = (await once(clients, 'message')) as [Done];
+    failures += done.failures;
     if (done.failures > 0)
       row(`failed requests until the end of "${what.do}"`, `${done.failures} (${done.lastFailure})`);
   }
