@@ -130,11 +130,12 @@ const restrictedEverywhere = [
 
 export default {
   options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: 'error' },
-  plugins: ['typescript'],
+  plugins: ['import', 'typescript'],
   jsPlugins: ['./lint-plugin.js'],
   categories: { correctness: 'error' },
   rules: {
     ...recommended,
+    'import/no-cycle': ['error', { ignoreTypes: false }],
     // Not in the presets. Tests sort only to compare two lists.
     'typescript/require-array-sort-compare': 'off',
   },
