@@ -127,7 +127,7 @@ export const layers = {
   },
   kafka: {
     kind: 'edge',
-    imports: ['core', 'record', 'messages', 'controller', 'transaction', 'async', 'api', 'net'],
+    imports: ['core', 'codec', 'record', 'messages', 'controller', 'transaction', 'async', 'api', 'net'],
     libraries: [],
   },
   client: {

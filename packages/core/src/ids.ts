@@ -81,35 +81,52 @@ const BASE64URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345678
 /** Converts 16 bytes to the text form. Throws RangeError for any other length. */
 export function topicIdFromBytes(bytes: Uint8Array): TopicId {
   if (bytes.length !== 16) throw new RangeError(`a topic ID must have 16 bytes, but has ${bytes.length}`);
-  const codes: number[] = [];
-  for (let at = 0; at < 15; at += 3) {
-    const group = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
-    for (let shift = 18; shift >= 0; shift -= 6) codes.push(BASE64URL.charCodeAt((group >> shift) & 63));
-  }
-  codes.push(BASE64URL.charCodeAt(bytes[15]! >> 2), BASE64URL.charCodeAt((bytes[15]! & 3) << 4));
-  // Not by concatenation, because V8 compares and hashes concatenated strings slowly.
-  return String.fromCharCode(...codes) as TopicId;
+  return readUuid(bytes, 0) as TopicId;
 }
 
-/** The 6-bit value of each base64url character by character code; 255 if invalid. */
-const SEXTETS = new Uint8Array(128).fill(0xff);
+/** The text form of the 16 bytes that start at `from`. */
+export function readUuid(bytes: Uint8Array, from: number): string {
+  const codes = new Array<number>(22);
+  for (let at = from, next = 0; next < 20; at += 3) {
+    const group = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
+    for (let shift = 18; shift >= 0; shift -= 6) codes[next++] = BASE64URL.charCodeAt((group >> shift) & 63);
+  }
+  codes[20] = BASE64URL.charCodeAt(bytes[from + 15]! >> 2);
+  codes[21] = BASE64URL.charCodeAt((bytes[from + 15]! & 3) << 4);
+  // Not by concatenation, because V8 compares and hashes concatenated strings slowly.
+  return String.fromCharCode(...codes);
+}
+
+/** The 6-bit value of each base64url character by character code; -1 if invalid. */
+const SEXTETS = new Int8Array(128).fill(-1);
 for (let sextet = 0; sextet < BASE64URL.length; sextet++) SEXTETS[BASE64URL.charCodeAt(sextet)] = sextet;
+
+const sextetAt = (text: string, at: number): number => SEXTETS[text.charCodeAt(at)] ?? -1;
 
 /** Converts a topic id to its 16 bytes. */
 export function topicIdToBytes(id: TopicId): Uint8Array {
   const bytes = new Uint8Array(16);
-  let bits = 0;
-  let held = 0;
-  let at = 0;
-  for (let character = 0; character < id.length; character++) {
-    bits = ((bits << 6) | SEXTETS[id.charCodeAt(character)]!) & 0xffff;
-    held += 6;
-    if (held >= 8 && at < 16) {
-      held -= 8;
-      bytes[at++] = (bits >> held) & 0xff;
-    }
-  }
+  writeUuid(bytes, 0, id.padEnd(22, 'A'));
   return bytes;
+}
+
+/** Writes the 16 bytes of a UUID, starting at `from`. Returns false unless `id` has 22 characters of base64url. */
+export function writeUuid(bytes: Uint8Array, from: number, id: string): boolean {
+  let seen = 0;
+  for (let at = from, next = 0; next < 20; next += 4) {
+    const group =
+      (sextetAt(id, next) << 18) |
+      (sextetAt(id, next + 1) << 12) |
+      (sextetAt(id, next + 2) << 6) |
+      sextetAt(id, next + 3);
+    seen |= group;
+    bytes[at++] = group >> 16;
+    bytes[at++] = group >> 8;
+    bytes[at++] = group;
+  }
+  const last = (sextetAt(id, 20) << 2) | (sextetAt(id, 21) >> 4);
+  bytes[from + 15] = last;
+  return id.length === 22 && (seen | last) >= 0;
 }
 
 /** A partition of whichever topic has this name now. */

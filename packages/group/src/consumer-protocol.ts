@@ -1,8 +1,10 @@
 // ConsumerProtocolSubscription and ConsumerProtocolAssignment, v0 to v3, which consumers exchange through the coordinator. Newer versions
 // are read as v3, since versions only append fields.
 
-import { MalformedRecord, KafkaReader, KafkaWriter } from '@tidemark/codec';
+import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import { type Failure, failure, type PartitionIndex, type TopicPartition } from '@tidemark/core';
+
+const { array, int32, optional, optionalBytes, string, struct } = storedTypes;
 
 export const CONSUMER_PROTOCOL_VERSION = 3;
 
@@ -22,40 +24,57 @@ export interface Assignment {
   readonly userData: Uint8Array | undefined;
 }
 
+/** Partitions grouped by topic, in order of first occurrence. */
+export const topicPartitions = array(struct({ topic: string, indexes: array(int32) })).map<
+  readonly TopicPartition[]
+>(
+  (topics) =>
+    topics.flatMap(({ topic, indexes }) =>
+      indexes.map((index) => {
+        if (index < 0) throw new MalformedRecord(`has the invalid partition ${index}`);
+        return { topic, partition: index as PartitionIndex };
+      }),
+    ),
+  (partitions) => {
+    const byTopic = new Map<string, number[]>();
+    for (const { topic, partition } of partitions) {
+      const list = byTopic.get(topic);
+      if (list === undefined) byTopic.set(topic, [partition]);
+      else list.push(partition);
+    }
+    return Array.from(byTopic, ([topic, indexes]) => ({ topic, indexes }));
+  },
+);
+
+const versions = { lastVersion: CONSUMER_PROTOCOL_VERSION, isExtensible: true };
+const topicsFormat = new StoredFormat(array(string), versions);
+const subscriptionFormat = new StoredFormat(
+  struct({
+    topics: array(string),
+    userData: optionalBytes,
+    ownedPartitions: topicPartitions.since(1),
+    generation: int32.or(-1).since(2),
+    rack: optional(string).since(3),
+  }),
+  versions,
+);
+const assignmentFormat = new StoredFormat(
+  struct({ partitions: topicPartitions, userData: optionalBytes }),
+  versions,
+);
+
 export function encodeSubscription(value: Subscription, version = CONSUMER_PROTOCOL_VERSION): Uint8Array {
-  const writer = new KafkaWriter();
-  writer.int16(version);
-  writer.array(value.topics, (topic) => writer.string(topic));
-  writer.nullableBytes(value.userData);
-  if (version >= 1) writePartitions(writer, value.ownedPartitions);
-  if (version >= 2) writer.int32(value.generation);
-  if (version >= 3) writer.nullableString(value.rack);
-  return writer.finish();
+  return subscriptionFormat.encode(value, version);
 }
 
 export type DecodedSubscription = { readonly ok: true; readonly subscription: Subscription } | Failure;
 
 export function decodeSubscription(bytes: Uint8Array): DecodedSubscription {
-  return parsed('subscription', () => {
-    const reader = new KafkaReader(bytes);
-    const version = versionOf(reader);
-    const subscription: Subscription = {
-      topics: reader.array(() => reader.string()),
-      userData: reader.nullableBytes(),
-      ownedPartitions: version >= 1 ? readPartitions(reader) : [],
-      generation: version >= 2 ? reader.int32() : -1,
-      rack: version >= 3 ? reader.nullableString() : undefined,
-    };
-    return { ok: true, subscription };
-  });
+  return parsed('subscription', bytes, () => ({ ok: true, subscription: subscriptionFormat.decode(bytes) }));
 }
 
 export function encodeAssignment(value: Assignment, version = CONSUMER_PROTOCOL_VERSION): Uint8Array {
-  const writer = new KafkaWriter();
-  writer.int16(version);
-  writePartitions(writer, value.partitions);
-  writer.nullableBytes(value.userData);
-  return writer.finish();
+  return assignmentFormat.encode(value, version);
 }
 
 export type DecodedAssignment = { readonly ok: true; readonly assignment: Assignment } | Failure;
@@ -63,26 +82,21 @@ export type DecodedAssignment = { readonly ok: true; readonly assignment: Assign
 /** An empty message is an empty assignment: the leader omitted the member. */
 export function decodeAssignment(bytes: Uint8Array): DecodedAssignment {
   if (bytes.length === 0) return { ok: true, assignment: { partitions: [], userData: undefined } };
-  return parsed('assignment', () => {
-    const reader = new KafkaReader(bytes);
-    versionOf(reader);
-    const assignment = { partitions: readPartitions(reader), userData: reader.nullableBytes() };
-    return { ok: true, assignment };
-  });
+  return parsed('assignment', bytes, () => ({ ok: true, assignment: assignmentFormat.decode(bytes) }));
 }
 
 /** Decodes only the topics, which come first in all versions. Undefined if they cannot be decoded. */
 export function subscribedTopics(bytes: Uint8Array): readonly string[] | undefined {
-  const decoded = parsed('subscription', () => {
-    const reader = new KafkaReader(bytes);
-    versionOf(reader);
-    return { ok: true as const, topics: reader.array(() => reader.string()) };
-  });
+  const decoded = parsed('subscription', bytes, () => ({
+    ok: true as const,
+    topics: topicsFormat.decode(bytes),
+  }));
   return decoded.ok ? decoded.topics : undefined;
 }
 
-function parsed<T>(what: string, read: () => T): T | Failure {
+function parsed<T>(what: string, bytes: Uint8Array, read: () => T): T | Failure {
   try {
+    if (versionOf(bytes) < 0) throw new MalformedRecord(`has version ${versionOf(bytes)}`);
     return read();
   } catch (error) {
     if (error instanceof MalformedRecord) {
@@ -90,37 +104,4 @@ function parsed<T>(what: string, read: () => T): T | Failure {
     }
     throw error;
   }
-}
-
-function versionOf(reader: KafkaReader): number {
-  const version = reader.int16();
-  if (version < 0) throw new MalformedRecord(`has version ${version}`);
-  return version;
-}
-
-/** Groups partitions by topic, in order of first occurrence. */
-export function writePartitions(writer: KafkaWriter, partitions: readonly TopicPartition[]): void {
-  const byTopic = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) {
-    const list = byTopic.get(topic);
-    if (list === undefined) byTopic.set(topic, [partition]);
-    else list.push(partition);
-  }
-  writer.array([...byTopic], ([topic, indexes]) => {
-    writer.string(topic);
-    writer.array(indexes, (index) => writer.int32(index));
-  });
-}
-
-export function readPartitions(reader: KafkaReader): readonly TopicPartition[] {
-  return reader
-    .array(() => {
-      const topic = reader.string();
-      return reader.array(() => {
-        const partition = reader.int32() as PartitionIndex;
-        if (partition < 0) throw new MalformedRecord(`has the invalid partition ${partition}`);
-        return { topic, partition };
-      });
-    })
-    .flat();
 }

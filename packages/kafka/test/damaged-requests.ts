@@ -3,13 +3,11 @@
 
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { WireError, WireReader, skipTagged, type MessageSchema, WireWriter } from '@tidemark/codec';
 import type { SeededPrng } from '../../raft/test/seeded-prng.ts';
 import * as messages from '../src/generated/apis.ts';
 import { Frames } from '../src/server/frames.ts';
 import { requestHeader, requestHeaderVersion } from '../src/wire/header.ts';
-import { WireError, WireReader } from '../src/wire/reader.ts';
-import { skipTagged, type MessageSchema } from '../src/wire/schema.ts';
-import { WireWriter } from '../src/wire/writer.ts';
 import { framed } from './raw-client.ts';
 
 const apis = new Map(Object.values(messages).map((api) => [api.key, api]));

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { WireReader, WireWriter } from '@tidemark/codec';
 import { errorTable, TidemarkError, type ErrorName } from '@tidemark/core';
 import {
   errorDetail,
@@ -12,8 +13,6 @@ import {
 import { handlers } from '../src/requests/index.ts';
 import type { offsetFetch } from '../src/requests/groups/offset-fetch.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
-import { WireReader } from '../src/wire/reader.ts';
-import { WireWriter } from '../src/wire/writer.ts';
 import type { KafkaCall } from '../src/server/handler.ts';
 
 const GROUP_APIS = [8, 9, 10, 11, 12, 13, 14, 15, 16, 42, 47, 68];

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { ANONYMOUS_CALLER, type BrokerContext, type Caller } from '@tidemark/api';
 import { RequestServer } from '@tidemark/broker';
+import { WireReader } from '@tidemark/codec';
 import { ReceiveMemory } from '@tidemark/net';
 import { TestBroker } from '../../broker/test/harness.ts';
 import { handlers } from '../src/requests/index.ts';
@@ -15,7 +16,6 @@ import { SocketStream } from '../src/server/socket-stream.ts';
 import { Turns } from '../src/server/turns.ts';
 import type { Api } from '../src/wire/api.ts';
 import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
-import { WireReader } from '../src/wire/reader.ts';
 import { encoded } from './raw-client.ts';
 
 const MAX_BYTES = 100 * 1024 * 1024;

@@ -1,11 +1,10 @@
 // Kafka's clients put all groups, partitions or filters of a call into one request and cannot split it.
 
 import { expect } from 'chai';
+import { WireReader, WireWriter } from '@tidemark/codec';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
 import { itemLimit } from '../src/server/item-limit.ts';
-import { WireReader } from '../src/wire/reader.ts';
-import { WireWriter } from '../src/wire/writer.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 const times = <T>(length: number, item: (at: number) => T): T[] =>

@@ -2,10 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { WireError, WireReader, type MessageSchema, WireWriter } from '@tidemark/codec';
 import * as messages from '../src/generated/apis.ts';
-import { WireError, WireReader } from '../src/wire/reader.ts';
-import type { MessageSchema } from '../src/wire/schema.ts';
-import { WireWriter } from '../src/wire/writer.ts';
 import { SeededPrng } from '../../raft/test/seeded-prng.ts';
 import { DamagedRequests } from './damaged-requests.ts';
 

@@ -2,11 +2,10 @@
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { WireReader, type MessageSchema } from '@tidemark/codec';
 import type { Api, RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { encodeRequest } from '../src/wire/client-codec.ts';
 import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
-import { WireReader } from '../src/wire/reader.ts';
-import type { MessageSchema } from '../src/wire/schema.ts';
 
 type AnyApi = Api<never, never>;
 

@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { WireReader } from '@tidemark/codec';
 import { BufferPool } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
@@ -14,7 +15,6 @@ import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { Turns } from '../src/server/turns.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { responseHeader } from '../src/wire/header.ts';
-import { WireReader } from '../src/wire/reader.ts';
 import { startWithContext } from './kafka-client.ts';
 import { encoded, framed } from './raw-client.ts';
 

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { kafkaTypes, WireReader, WireError, MessageSchema, WireWriter } from '@tidemark/codec';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { apiVersions, fetch } from '../src/generated/apis.ts';
 import {
@@ -7,9 +8,8 @@ import {
   responseHeader,
   responseHeaderVersion,
 } from '../src/wire/header.ts';
-import { WireReader, WireError } from '../src/wire/reader.ts';
-import { MessageSchema, array, int32, string, struct, uuid } from '../src/wire/schema.ts';
-import { WireWriter } from '../src/wire/writer.ts';
+
+const { array, int32, string, struct, uuid } = kafkaTypes;
 
 const bytesOf = (writer: WireWriter): Buffer => Buffer.concat(writer.finish());
 

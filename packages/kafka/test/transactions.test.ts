@@ -1,8 +1,8 @@
 // Transactions over the Kafka protocol, against a real broker.
 
-import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { ANONYMOUS_CALLER, type BrokerContext, type Call } from '@tidemark/api';
 import { Producer, ProducerFenced } from '@tidemark/client';
-import { errorName, errorTable } from '@tidemark/core';
+import { errorName, failure } from '@tidemark/core';
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/generated/apis.ts';
@@ -236,11 +236,23 @@ describe('transactions over the Kafka protocol', () => {
 
   it('lets a new producer wait briefly for a coordinator that is starting', async () => {
     const handler = handlers.get(messages.initProducerId.key)!;
-    const clock = { setTimer: (_delayMs: number, callback: () => void) => callback() };
+    let nowMs = 0;
+    const clock = {
+      monotonicMs: () => nowMs,
+      setTimer: (delayMs: number, callback: () => void) => {
+        nowMs += delayMs;
+        callback();
+      },
+    };
     const codeAfter = async (refusals: number): Promise<string> => {
-      const loading = { error: { code: errorTable.COORDINATOR_LOAD_IN_PROGRESS.code } };
-      const run = () => Promise.resolve(refusals-- > 0 ? loading : { producerId: 7, producerEpoch: 0 });
-      const call = { version: 5, run, context: { clock } } as unknown as KafkaCall;
+      const loading = failure('COORDINATOR_LOAD_IN_PROGRESS');
+      const ask = () => ({
+        answer: Promise.resolve(refusals-- > 0 ? loading : { ok: true, producerId: 7, producerEpoch: 0 }),
+      });
+      const node = { clock, transactions: { ask } } as unknown as BrokerContext;
+      const run: KafkaCall['run'] = async (definition, request) =>
+        definition.handle(node, request, { onEnd: () => undefined } as unknown as Call);
+      const call = { version: 5, run } as KafkaCall;
       const response = await handler.handle(call, {
         transactionalId: 'early',
         producerId: -1,

@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { WireReader } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../src/requests/api-versions.ts';
@@ -15,7 +16,6 @@ import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { Turns } from '../src/server/turns.ts';
-import { WireReader } from '../src/wire/reader.ts';
 import { encoded } from './raw-client.ts';
 
 /** The body of the response on a new connection, or `closed`. */

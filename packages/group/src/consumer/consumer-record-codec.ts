@@ -2,18 +2,22 @@
 // `TargetAssignmentMetadata` (6), `TargetAssignmentMember` (7), `CurrentMemberAssignment` (8) and `RegularExpression` (16). All values have
 // version 0 and tagged fields.
 
-import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
+import { StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import { invariant, type EncodedRecord } from '@tidemark/core';
-import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
-import type {
-  ClassicMetadata,
-  ConsumerMemberState,
-  ConsumerRecord,
-  CurrentAssignment,
-  SharedPartitionsRecord,
-  StoredConsumer,
-} from './consumer-record.ts';
-import { int64, readTopics, taggedInt64, writeTopics } from './topic-partitions-codec.ts';
+import type { GroupId, InstanceId } from '../group-ids.ts';
+import type { ConsumerMemberState, ConsumerRecord, CurrentAssignment } from './consumer-record.ts';
+import {
+  assignedTopics,
+  fromTopics,
+  groupKey,
+  memberKey,
+  targetAssignmentValue,
+  targetEpochValue,
+  toTopics,
+  valueFormat,
+} from './assignment-formats.ts';
+
+const { array, branded, bytes, coded, int32, int64, optional, string, struct, tag } = storedTypes;
 
 const keyVersions = {
   consumerGroup: 3,
@@ -30,168 +34,95 @@ const typeOf = new Map(
 
 export const isConsumerKeyVersion = (version: number): boolean => typeOf.has(version);
 
-/** Kafka's codes in `MemberState`. */
-const stateCodes: Readonly<Record<ConsumerMemberState, number>> = { stable: 0, unrevoked: 1, unreleased: 2 };
+const groupValue = valueFormat(
+  struct({ epoch: int32, topicsHash: tag(0, int64) }).map<{ epoch: number; topicsHash: number }>(
+    ({ epoch, topicsHash = 0 }) => ({ epoch, topicsHash }),
+    (value) => value,
+  ),
+);
 
-const TOPICS_HASH_TAG = 0;
-const CLASSIC_TAG = 0;
-const TIMESTAMP_TAG = 0;
+const classicMetadata = struct({
+  sessionTimeoutMs: int32,
+  protocols: array(struct({ name: string, metadata: bytes })),
+});
+
+const memberValue = valueFormat(
+  struct({
+    instanceId: optional(branded<InstanceId>(string)),
+    rack: optional(string),
+    clientId: string,
+    clientHost: string,
+    topics: array(string),
+    pattern: optional(string),
+    rebalanceTimeoutMs: int32,
+    assignor: optional(string),
+    classic: tag(0, optional(classicMetadata)),
+  }),
+);
+
+const currentValue = valueFormat(
+  struct({
+    epoch: int32,
+    previousEpoch: int32,
+    /** Kafka's `MemberState`. */
+    state: coded<ConsumerMemberState>('member state', { stable: 0, unrevoked: 1, unreleased: 2 }),
+    assigned: assignedTopics,
+    revoking: assignedTopics,
+  }).map<CurrentAssignment>(
+    (fields) => ({
+      ...fields,
+      assigned: fromTopics(fields.assigned, fields.epoch),
+      revoking: fromTopics(fields.revoking, fields.epoch),
+    }),
+    (value) => ({ ...value, assigned: toTopics(value.assigned), revoking: toTopics(value.revoking) }),
+  ),
+);
+
+const patternKey = new StoredFormat(struct({ groupId: branded<GroupId>(string), pattern: string }));
+const patternValue = valueFormat(
+  struct({ topics: array(string), metadataOffset: int64.or(0), timestampMs: int64 }).map(
+    ({ topics, timestampMs }) => ({ topics, timestampMs }),
+    (value: { topics: readonly string[]; timestampMs: number }) => value,
+  ),
+);
 
 export function encodeConsumerRecord(record: ConsumerRecord): EncodedRecord {
   invariant(record.type !== 'sharedPartitions', 'only share groups have shared partitions');
-  const key = new KafkaWriter();
-  key.int16(keyVersions[record.type]);
-  key.string(record.groupId);
-  if ('memberId' in record) key.string(record.memberId);
-  if (record.type === 'topicPattern') key.string(record.pattern);
-  if (record.value === undefined) return { key: key.finish(), value: null };
-  const writer = new KafkaWriter();
-  writer.int16(0);
-  writeValue(writer, record);
-  return { key: key.finish(), value: writer.finish() };
-}
-
-function writeValue(writer: KafkaWriter, record: Exclude<ConsumerRecord, SharedPartitionsRecord>): void {
+  const version = keyVersions[record.type];
   switch (record.type) {
     case 'consumerGroup':
-      writer.int32(record.value!.epoch);
-      writer.taggedFields([[TOPICS_HASH_TAG, int64(record.value!.topicsHash)]]);
-      return;
+      return { key: groupKey.encode(record, version), value: groupValue.encodeValue(record.value) };
     case 'consumerMember':
-      writeMember(writer, record.value!);
-      return;
+      return { key: memberKey.encode(record, version), value: memberValue.encodeValue(record.value) };
     case 'targetEpoch':
-      writer.int32(record.value!.epoch);
-      writer.taggedFields([[TIMESTAMP_TAG, int64(record.value!.timestampMs)]]);
-      return;
+      return { key: groupKey.encode(record, version), value: targetEpochValue.encodeValue(record.value) };
     case 'targetAssignment':
-      writeTopics(writer, record.value!);
-      writer.taggedFields([]);
-      return;
+      return {
+        key: memberKey.encode(record, version),
+        value: targetAssignmentValue.encodeValue(record.value),
+      };
     case 'currentAssignment':
-      writeCurrent(writer, record.value!);
-      return;
+      return { key: memberKey.encode(record, version), value: currentValue.encodeValue(record.value) };
     case 'topicPattern':
-      writer.compactArray(record.value!.topics, (topic) => writer.compactString(topic));
-      writer.int64(0);
-      writer.int64(record.value!.timestampMs);
-      writer.taggedFields([]);
-      return;
+      return { key: patternKey.encode(record, version), value: patternValue.encodeValue(record.value) };
   }
 }
 
-function writeMember(writer: KafkaWriter, member: StoredConsumer): void {
-  writer.nullableCompactString(member.instanceId);
-  writer.nullableCompactString(member.rack);
-  writer.compactString(member.clientId);
-  writer.compactString(member.clientHost);
-  writer.compactArray(member.topics, (topic) => writer.compactString(topic));
-  writer.nullableCompactString(member.pattern);
-  writer.int32(member.rebalanceTimeoutMs);
-  writer.nullableCompactString(member.assignor);
-  writer.taggedFields(member.classic === undefined ? [] : [[CLASSIC_TAG, classicBytes(member.classic)]]);
-}
-
-function classicBytes({ sessionTimeoutMs, protocols }: ClassicMetadata): Uint8Array {
-  const writer = new KafkaWriter();
-  // The field is nullable, so a byte tells whether it has a value.
-  writer.int8(1);
-  writer.int32(sessionTimeoutMs);
-  writer.compactArray(protocols, ({ name, metadata }) => {
-    writer.compactString(name);
-    writer.compactBytes(metadata);
-    writer.taggedFields([]);
-  });
-  writer.taggedFields([]);
-  return writer.finish();
-}
-
-function writeCurrent(writer: KafkaWriter, current: CurrentAssignment): void {
-  writer.int32(current.epoch);
-  writer.int32(current.previousEpoch);
-  writer.int8(stateCodes[current.state]);
-  writeTopics(writer, current.assigned);
-  writeTopics(writer, current.revoking);
-  writer.taggedFields([]);
-}
-
-/** `key` continues after its version, and `value` after its own, which must be 0. Throws `MalformedRecord`. */
-export function decodeConsumerRecord(
-  keyVersion: number,
-  key: KafkaReader,
-  value: KafkaReader | undefined,
-): ConsumerRecord {
-  const type = typeOf.get(keyVersion)!;
-  const groupId = key.string() as GroupId;
+/** The version of `value` must be 0. Throws `MalformedRecord`. */
+export function decodeConsumerRecord(key: Uint8Array, value: Uint8Array | null): ConsumerRecord {
+  const type = typeOf.get(versionOf(key))!;
   switch (type) {
     case 'consumerGroup':
-      return { type, groupId, value: value && readEpoch(value) };
+      return { type, ...groupKey.decode(key), value: groupValue.decodeValue(value) };
     case 'consumerMember':
-      return { type, groupId, memberId: key.string() as MemberId, value: value && readMember(value) };
-    case 'targetEpoch': {
-      if (value === undefined) return { type, groupId, value };
-      const epoch = value.int32();
-      return { type, groupId, value: { epoch, timestampMs: taggedInt64(value, TIMESTAMP_TAG) } };
-    }
-    case 'targetAssignment': {
-      const memberId = key.string() as MemberId;
-      const partitions = value && new Set(readTopics(value, 0).keys());
-      value?.taggedFields();
-      return { type, groupId, memberId, value: partitions };
-    }
+      return { type, ...memberKey.decode(key), value: memberValue.decodeValue(value) };
+    case 'targetEpoch':
+      return { type, ...groupKey.decode(key), value: targetEpochValue.decodeValue(value) };
+    case 'targetAssignment':
+      return { type, ...memberKey.decode(key), value: targetAssignmentValue.decodeValue(value) };
     case 'currentAssignment':
-      return { type, groupId, memberId: key.string() as MemberId, value: value && readCurrent(value) };
-    case 'topicPattern': {
-      const pattern = key.string();
-      if (value === undefined) return { type, groupId, pattern, value };
-      const topics = value.compactArray(() => value.compactString());
-      value.int64();
-      const timestampMs = value.int64();
-      value.taggedFields();
-      return { type, groupId, pattern, value: { topics, timestampMs } };
-    }
+      return { type, ...memberKey.decode(key), value: currentValue.decodeValue(value) };
+    case 'topicPattern':
+      return { type, ...patternKey.decode(key), value: patternValue.decodeValue(value) };
   }
-}
-
-function readEpoch(reader: KafkaReader) {
-  const epoch = reader.int32();
-  return { epoch, topicsHash: taggedInt64(reader, TOPICS_HASH_TAG) };
-}
-
-function readMember(reader: KafkaReader): StoredConsumer {
-  const member = {
-    instanceId: reader.nullableCompactString() as InstanceId | undefined,
-    rack: reader.nullableCompactString(),
-    clientId: reader.compactString(),
-    clientHost: reader.compactString(),
-    topics: reader.compactArray(() => reader.compactString()),
-    pattern: reader.nullableCompactString(),
-    rebalanceTimeoutMs: reader.int32(),
-    assignor: reader.nullableCompactString(),
-  };
-  const classic = reader.taggedFields().get(CLASSIC_TAG);
-  return { ...member, classic: classic && readClassic(new KafkaReader(classic)) };
-}
-
-function readClassic(reader: KafkaReader): ClassicMetadata | undefined {
-  if (reader.int8() < 0) return undefined;
-  const sessionTimeoutMs = reader.int32();
-  const protocols = reader.compactArray(() => {
-    const protocol = { name: reader.compactString(), metadata: reader.compactBytes() };
-    reader.taggedFields();
-    return protocol;
-  });
-  return { sessionTimeoutMs, protocols };
-}
-
-function readCurrent(reader: KafkaReader): CurrentAssignment {
-  const epoch = reader.int32();
-  const previousEpoch = reader.int32();
-  const code = reader.int8();
-  const [state] = Object.entries(stateCodes).find(([, each]) => each === code) ?? [];
-  if (state === undefined) throw new MalformedRecord(`has the unknown member state ${code}`);
-  const assigned = readTopics(reader, epoch);
-  const revoking = readTopics(reader, epoch);
-  reader.taggedFields();
-  return { epoch, previousEpoch, state: state as ConsumerMemberState, assigned, revoking };
 }

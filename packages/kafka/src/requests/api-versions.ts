@@ -1,10 +1,12 @@
 // ApiVersions: the first request of most clients. Lists what this broker offers, and the features of the cluster.
 
 import { featuresOf } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorCode, serve, type Handler } from '../server/handler.ts';
 import { api } from '../wire/api.ts';
-import { array, boolean, int16, int32, int64, string, struct } from '../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const apiVersions = api({
   key: 18,

@@ -1,6 +1,7 @@
 // Fetch. `FetchSessionCache` adds the partitions that the client has named in earlier requests of its session.
 
 import { mayRepeatPartition, requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { FetchAnswer, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
 import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
@@ -11,7 +12,8 @@ import { leaderEndpoints } from './leaders.ts';
 import { partitionError } from './partition-error.ts';
 import { lastOfEach, partitionKey } from './repeats.ts';
 import { api, type RequestOf } from '../wire/api.ts';
-import { array, int16, int32, int64, int8, records, string, struct, uuid } from '../wire/schema.ts';
+
+const { array, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
 
 export const fetch = api({
   key: 1,

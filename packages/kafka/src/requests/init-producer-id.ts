@@ -1,13 +1,14 @@
 // InitProducerId, for idempotent and transactional producers.
 
 import { requests } from '@tidemark/api';
-import { sleep } from '@tidemark/async';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { errorCode, serve } from '../server/handler.ts';
 import { transactionError } from './transactions/transaction-errors.ts';
 import { api } from '../wire/api.ts';
-import { int16, int32, int64, string } from '../wire/schema.ts';
+
+const { int16, int32, int64, string } = kafkaTypes;
 
 export const initProducerId = api({
   key: 22,
@@ -44,33 +45,24 @@ const codeOf = (
 ): number => (transactionalId === null ? idempotentError(error) : transactionError(error, version, 4));
 
 /** The first producer of a cluster arrives while its coordinator starts. librdkafka would log a warning about that. */
-const LOADING_RETRIES = 20;
-const LOADING_PAUSE_MS = 25;
+const LOADING_WAIT_MS = 500;
 
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
 export const initProducerIdHandler = serve(initProducerId, {
-  async handle({ run, version, context }, request) {
+  async handle({ run, version }, request) {
     const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request;
     const isIncomplete = (producerId === -1) !== (producerEpoch === -1);
     if (transactionalId === '' || isIncomplete)
       return { errorCode: errorTable.INVALID_REQUEST.code, ...NO_PRODUCER };
     const expected = producerId < 0 ? {} : { producerId, producerEpoch };
-    const asked = {
+    const response = await run(requests.initProducerId, {
       transactionalId: transactionalId ?? '',
       transactionTimeoutMs,
       ...expected,
       keepPreparedTxn: false,
-    };
-    let response = await run(requests.initProducerId, asked);
-    for (
-      let retry = 0;
-      retry < LOADING_RETRIES && response.error?.code === COORDINATOR_LOAD_IN_PROGRESS.code;
-      retry++
-    ) {
-      await sleep(context.clock, LOADING_PAUSE_MS);
-      response = await run(requests.initProducerId, asked);
-    }
+      loadingWaitMs: LOADING_WAIT_MS,
+    });
     const errorCodeOf = codeOf(transactionalId, response.error, version);
     return {
       errorCode: errorCodeOf,

@@ -1,12 +1,14 @@
 // ListOffsets: offsets by time, and the start and end of partitions.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, errorCode, serve } from '../server/handler.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { partitionError } from './partition-error.ts';
 import { lastOfEach, partitionKey } from './repeats.ts';
 import { api } from '../wire/api.ts';
-import { array, int16, int32, int64, int8, string, struct } from '../wire/schema.ts';
+
+const { array, int16, int32, int64, int8, string, struct } = kafkaTypes;
 
 export const listOffsets = api({
   key: 2,

@@ -1,13 +1,15 @@
 // Metadata: brokers, topics and their leaders.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
 import { errorCode, serve } from '../server/handler.ts';
 import { authorizedOperations, clusterOperations, NOT_ASKED } from './authorized-operations.ts';
 import { brokersOf, controllerFor } from './brokers.ts';
 import { api } from '../wire/api.ts';
-import { array, boolean, int16, int32, string, struct, uuid } from '../wire/schema.ts';
+
+const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const metadata = api({
   key: 3,

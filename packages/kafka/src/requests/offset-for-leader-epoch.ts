@@ -1,11 +1,13 @@
 // OffsetForLeaderEpoch: the end offset of a leader epoch. Consumers use it to detect log truncation after a failover.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, errorCode, serve } from '../server/handler.ts';
 import { partitionError } from './partition-error.ts';
 import { distinct, partitionKey } from './repeats.ts';
 import { api } from '../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const offsetForLeaderEpoch = api({
   key: 23,

@@ -1,6 +1,7 @@
 // Produce. The connection passes these requests to the same stream as gRPC producers.
 
 import { type BrokerContext, mayRepeatPartition } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type {
   ProduceAnswer,
@@ -13,7 +14,8 @@ import { leaderEndpoints } from './leaders.ts';
 import { partitionError } from './partition-error.ts';
 import { partitionKey } from './repeats.ts';
 import { api, type RequestOf, type ResponseOf } from '../wire/api.ts';
-import { array, int16, int32, int64, records, string, struct, uuid } from '../wire/schema.ts';
+
+const { array, int16, int32, int64, records, string, struct, uuid } = kafkaTypes;
 
 export const produce = api({
   key: 0,

@@ -4,6 +4,7 @@
 // the operating system has taken it, so a client that does not read cannot collect responses in memory.
 
 import { runRequest, type BrokerContext, type Call, type Caller, type OnDenied } from '@tidemark/api';
+import { WireError, WireReader, skipTagged, WireWriter } from '@tidemark/codec';
 import { releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
   errorDetail,
@@ -23,9 +24,6 @@ import {
   responseHeader,
   responseHeaderVersion,
 } from '../wire/header.ts';
-import { WireError, WireReader } from '../wire/reader.ts';
-import { skipTagged } from '../wire/schema.ts';
-import { WireWriter } from '../wire/writer.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { Frames } from './frames.ts';
@@ -475,9 +473,13 @@ export class Connection implements Received {
   }
 }
 
+/** Enough for most responses to Produce. */
+const MIN_BUFFER_BYTES = 256;
+const pooledBytes = (sizeBytes: number): Buffer => Buffer.allocUnsafe(Math.max(sizeBytes, MIN_BUFFER_BYTES));
+
 /** Returns a writer that begins with room for the length of its message. */
 function frameWriter(buffer?: Buffer): WireWriter {
-  const writer = new WireWriter(buffer);
+  const writer = new WireWriter(pooledBytes, buffer);
   writer.int32(0);
   return writer;
 }

@@ -1,8 +1,8 @@
 // The maximum number of array elements in a request. Kafka's clients cannot split a request, so the limit grows with the cluster: a request
 // that names every partition always fits.
 
+import { MAX_ITEMS, type ItemLimit } from '@tidemark/codec';
 import { offsetFetch } from '../requests/groups/offset-fetch.ts';
-import { MAX_ITEMS, type ItemLimit } from '../wire/reader.ts';
 
 /** A reassignment has the most elements: the topic, the partition and its replicas. */
 const ITEMS_PER_PARTITION = 8;

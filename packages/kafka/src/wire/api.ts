@@ -1,8 +1,8 @@
 // One API of the Kafka protocol: its key, the versions that this broker offers, and the schemas of request and response.
 
-import { MessageSchema, struct, type Received, type Sent, type Field } from './schema.ts';
+import { kafkaTypes, MessageSchema, type Received, type Sent, type AnyFields } from '@tidemark/codec';
 
-type AnyFields = Record<string, Field<any, any>>; // oxlint-disable-line typescript/no-explicit-any
+const { struct } = kafkaTypes;
 
 export interface Api<Request, Response> {
   readonly key: number;

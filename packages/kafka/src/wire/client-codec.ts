@@ -1,9 +1,8 @@
 // The client's side of the protocol, for tests and the simulator: writes requests and reads responses.
 
+import { WireReader, WireWriter } from '@tidemark/codec';
 import type { Api } from './api.ts';
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from './header.ts';
-import { WireReader } from './reader.ts';
-import { WireWriter } from './writer.ts';
 
 /** Returns the request with its length and header. Omitted fields get their defaults. */
 export function encodeRequest<Request, Response>(

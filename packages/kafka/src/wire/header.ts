@@ -1,14 +1,12 @@
 // The headers before the body of each request and response.
 
+import { kafkaTypes, MessageSchema } from '@tidemark/codec';
 import type { Api } from './api.ts';
-import { Field, MessageSchema, int16, int32, string, struct } from './schema.ts';
+
+const { int16, int32, string, struct } = kafkaTypes;
 
 /** Has a 16-bit length in every version, so that a broker can read it without knowing the API. */
-const clientId = new Field<string>(
-  string.shape,
-  (version, _, isNullable) => string.codecOf(version, false, isNullable),
-  '',
-);
+const clientId = string.inflexible();
 
 /** Versions 1 and 2. Version 2 only adds tagged fields at the end, so the other fields of any request can be read as version 1. */
 export const requestHeader = new MessageSchema(

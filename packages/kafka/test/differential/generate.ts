@@ -1,7 +1,7 @@
 // Generates sequences from scenarios and the message schemas. A scenario has a usual request. It is sent in every version, and then with one
 // field at a time set to a boundary value.
 
-import type { FieldDescription } from '../../src/wire/schema.ts';
+import type { FieldDescription } from '@tidemark/codec';
 import { boundaryValues } from './boundary-values.ts';
 import {
   apis,

@@ -3,10 +3,10 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { WireReader } from '@tidemark/codec';
 import * as messages from '../../src/generated/apis.ts';
 import { Frames } from '../../src/server/frames.ts';
 import { responseHeader, responseHeaderVersion } from '../../src/wire/header.ts';
-import { WireReader } from '../../src/wire/reader.ts';
 import type { RequestOf, ResponseOf } from '../../src/wire/api.ts';
 import { encoded } from '../raw-client.ts';
 import { normalized, requestOf, type Installation } from './normalize.ts';

@@ -3,9 +3,9 @@
 // In strings, `~` stands for a prefix that is unique to the sequence. Values that a broker chooses are symbols such as `$memberId1`
 // (symbols.ts). Bytes are hexadecimal, and records are lists of `Batch` (batches.ts).
 
+import type { FieldDescription } from '@tidemark/codec';
 import * as messages from '../../src/generated/apis.ts';
 import type { Api } from '../../src/wire/api.ts';
-import type { FieldDescription } from '../../src/wire/schema.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | Struct;
 export interface Struct {

@@ -1,7 +1,7 @@
 // Records of `__share_group_state`, in Kafka's format: ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey and ShareUpdateValue v0. Kafka
 // does not have pages. Returns UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
 
-import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
+import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
   type DecodedRecord,
@@ -10,9 +10,11 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { deathCauses, type StateBatch, type StoredRecordState, type StoredHold } from './share-state.ts';
+import { deathCauses, type StateBatch, type StoredRecordState } from './share-state.ts';
 import { decodePage, type StatePage } from './state-page.ts';
 import { decodeStartsRecord, STARTS_KEY, type StartsRecord } from './stored-starts.ts';
+
+const { array, branded, bytes, coded, int8, int16, int32, int64, string, struct, tag, topicId } = storedTypes;
 
 /** A partition of a topic, as consumed by a share group. */
 export interface SharePartitionId {
@@ -63,90 +65,91 @@ const TYPES = ['snapshot', 'update'] as const;
 const PAGE_TYPE = 10_000;
 const VALUE_VERSION = 0;
 
-const stateCodes: Readonly<Record<StoredRecordState, number>> = {
-  available: 0,
-  acknowledged: 2,
-  archived: 4,
-};
+const idFields = { groupId: string, topicId, partition: branded<PartitionIndex>(int32) };
+const stateKey = new StoredFormat(struct(idFields), { isExtensible: true });
+const pageKey = new StoredFormat(struct({ id: struct(idFields), firstOffset: int64 }), {
+  isExtensible: true,
+});
 
-const COMPLETE_COUNT = 0;
-/** Fields of a batch that Kafka does not have and ignores. */
-const HOLD = 10_000;
-const DEATH = 10_001;
-const ACKNOWLEDGED_PRIORITY = 10_002;
-const MARKS = 10_003;
+const holder = string.map<string | undefined>(
+  (member) => member || undefined,
+  (member) => member ?? '',
+);
+const deathCause = int8.map<(typeof deathCauses)[number]>(
+  // A cause of a later version is still a reason for a dead letter.
+  (code) => deathCauses[code] ?? 'rejected',
+  (cause) => deathCauses.indexOf(cause),
+);
+
+const batch = struct({
+  firstOffset: int64,
+  lastOffset: int64,
+  state: coded<StoredRecordState>('state', { available: 0, acknowledged: 2, archived: 4 }),
+  deliveryCount: int16,
+  // Kafka does not have these fields, and ignores them.
+  hold: tag(10_000, struct({ timestampMs: int64, waitMs: int32, member: holder.or(undefined) }).inflexible()),
+  death: tag(10_001, deathCause),
+  acknowledgedPriority: tag(10_002, int8),
+  marks: tag(10_003, int8),
+}).map<StateBatch>(
+  ({ firstOffset, lastOffset, state, deliveryCount, hold, death, acknowledgedPriority, marks }) => ({
+    firstOffset,
+    lastOffset,
+    state,
+    deliveryCount,
+    ...(hold && { hold }),
+    ...(death && { death }),
+    ...(acknowledgedPriority !== undefined && { acknowledgedPriority }),
+    ...(marks !== undefined && { marks }),
+  }),
+  (value) => value,
+);
+
+const batches = array(batch);
+const completeCount = int32
+  .map<number>(
+    (count) => count,
+    (count) => Math.min(count, 2 ** 31 - 1),
+  )
+  .or(-1)
+  .tagged(0);
+
+const snapshotValue = new StoredFormat(
+  struct({
+    snapshotEpoch: int32,
+    stateEpoch: int32,
+    leaderEpoch: int32,
+    startOffset: int64,
+    createTimestampMs: int64,
+    writeTimestampMs: int64,
+    batches,
+    completeCount,
+  }),
+  { flexibleSince: 0 },
+);
+const updateValue = new StoredFormat(
+  struct({ snapshotEpoch: int32, leaderEpoch: int32, startOffset: int64, batches, completeCount }),
+  { flexibleSince: 0 },
+);
+const pageValue = new StoredFormat(
+  struct({ stateEpoch: int32, createTimestampMs: int64, bytes }, { hasTags: false }),
+  { flexibleSince: 0, isExtensible: true },
+);
+
+/** Every negative count means that it is unknown, and is not stored. */
+const withKnownCount = <State extends StoredState>(state: State | undefined): State | undefined =>
+  state !== undefined && state.completeCount < -1 ? { ...state, completeCount: -1 } : state;
 
 export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord {
-  const { id, type } = record;
-  const key = new KafkaWriter();
-  key.int16(type === 'page' ? PAGE_TYPE : TYPES.indexOf(type));
-  key.string(id.groupId);
-  key.uuid(id.topicId);
-  key.int32(id.partition);
-  if (type === 'page') key.int64(record.firstOffset);
-  if (record.value === undefined) return { key: key.finish(), value: null };
-  return { key: key.finish(), value: type === 'page' ? encodePage(record.value) : encodeValue(record.value) };
-}
-
-function encodePage({ stateEpoch, createTimestampMs, bytes }: StoredPage): Uint8Array {
-  const writer = new KafkaWriter();
-  writer.int16(VALUE_VERSION);
-  writer.int32(stateEpoch);
-  writer.int64(createTimestampMs);
-  writer.compactBytes(bytes);
-  return writer.finish();
-}
-
-function encodeValue(value: ShareSnapshot | ShareUpdate): Uint8Array {
-  const writer = new KafkaWriter();
-  writer.int16(VALUE_VERSION);
-  writer.int32(value.snapshotEpoch);
-  if ('stateEpoch' in value) writer.int32(value.stateEpoch);
-  writer.int32(value.leaderEpoch);
-  writer.int64(value.startOffset);
-  if ('stateEpoch' in value) {
-    writer.int64(value.createTimestampMs);
-    writer.int64(value.writeTimestampMs);
-  }
-  writer.compactArray(value.batches, (batch) => {
-    writer.int64(batch.firstOffset);
-    writer.int64(batch.lastOffset);
-    writer.int8(stateCodes[batch.state]);
-    writer.int16(batch.deliveryCount);
-    writer.taggedFields(batchTags(batch));
-  });
-  writer.taggedFields(
-    value.completeCount < 0
-      ? []
-      : [[COMPLETE_COUNT, field((tag) => tag.int32(Math.min(value.completeCount, 2 ** 31 - 1)))]],
-  );
-  return writer.finish();
-}
-
-type Tagged = readonly (readonly [number, Uint8Array])[];
-
-function batchTags({ hold, death, acknowledgedPriority, marks }: StateBatch): Tagged {
-  const tags: (readonly [number, Uint8Array])[] = [];
-  if (hold !== undefined) {
-    const write = (tag: KafkaWriter): void => {
-      tag.int64(hold.timestampMs);
-      tag.int32(hold.waitMs);
-      tag.string(hold.member ?? '');
-    };
-    tags.push([HOLD, field(write)]);
-  }
-  if (death !== undefined) tags.push([DEATH, field((tag) => tag.int8(deathCauses.indexOf(death)))]);
-  if (acknowledgedPriority !== undefined) {
-    tags.push([ACKNOWLEDGED_PRIORITY, field((tag) => tag.int8(acknowledgedPriority))]);
-  }
-  if (marks !== undefined) tags.push([MARKS, field((tag) => tag.int8(marks))]);
-  return tags;
-}
-
-function field(write: (writer: KafkaWriter) => void): Uint8Array {
-  const writer = new KafkaWriter();
-  write(writer);
-  return writer.finish();
+  if (record.type === 'page')
+    return { key: pageKey.encode(record, PAGE_TYPE), value: pageValue.encodeValue(record.value) };
+  return {
+    key: stateKey.encode(record.id, TYPES.indexOf(record.type)),
+    value:
+      record.type === 'snapshot'
+        ? snapshotValue.encodeValue(withKnownCount(record.value))
+        : updateValue.encodeValue(withKnownCount(record.value)),
+  };
 }
 
 /** Keeps no reference to the bytes. */
@@ -155,22 +158,19 @@ export function decodeShareStateRecord(
   value: Uint8Array | null,
 ): DecodedRecord<ShareStateRecord | StartsRecord> {
   try {
-    const reader = new KafkaReader(key);
-    const code = reader.int16();
-    if (code === STARTS_KEY) return { ok: true, record: decodeStartsRecord(reader, value) };
+    const code = versionOf(key);
+    if (code === STARTS_KEY) return { ok: true, record: decodeStartsRecord(key, value) };
     const type = code === PAGE_TYPE ? 'page' : TYPES[code];
     if (type === undefined) return tooNew(`a key of type ${code}`);
-    const groupId = reader.string();
-    const id = { groupId, topicId: reader.uuid(), partition: reader.int32() as PartitionIndex };
-    const fields = value === null ? undefined : new KafkaReader(value);
-    const version = fields?.int16() ?? VALUE_VERSION;
+    const id = stateKey.decode(key);
+    const version = value === null ? VALUE_VERSION : versionOf(value);
     if (version !== VALUE_VERSION) return tooNew(`a value of version ${version}`);
     const record: ShareStateRecord =
       type === 'page'
-        ? { id, type, firstOffset: reader.int64(), value: fields && decodeStoredPage(id, fields) }
+        ? { id, type, firstOffset: pageKey.decode(key).firstOffset, value: decodeStoredPage(id, value) }
         : type === 'snapshot'
-          ? { id, type, value: fields && decodeSnapshot(fields) }
-          : { id, type, value: fields && decodeUpdate(fields) };
+          ? { id, type, value: snapshotValue.decodeValue(value) }
+          : { id, type, value: updateValue.decodeValue(value) };
     return { ok: true, record };
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;
@@ -178,78 +178,9 @@ export function decodeShareStateRecord(
   }
 }
 
-function decodeStoredPage(id: SharePartitionId, reader: KafkaReader): StoredPage {
-  const stateEpoch = reader.int32();
-  const createTimestampMs = reader.int64();
-  return { id, stateEpoch, createTimestampMs, ...decodePage(reader.compactBytes()) };
-}
-
-function decodeSnapshot(reader: KafkaReader): ShareSnapshot {
-  const snapshotEpoch = reader.int32();
-  const stateEpoch = reader.int32();
-  const leaderEpoch = reader.int32();
-  const startOffset = reader.int64();
-  const createTimestampMs = reader.int64();
-  const writeTimestampMs = reader.int64();
-  return {
-    snapshotEpoch,
-    stateEpoch,
-    leaderEpoch,
-    startOffset,
-    createTimestampMs,
-    writeTimestampMs,
-    ...decodeRest(reader),
-  };
-}
-
-function decodeUpdate(reader: KafkaReader): ShareUpdate {
-  const snapshotEpoch = reader.int32();
-  const leaderEpoch = reader.int32();
-  return { snapshotEpoch, leaderEpoch, startOffset: reader.int64(), ...decodeRest(reader) };
-}
-
-function decodeRest(reader: KafkaReader): Pick<StoredState, 'batches' | 'completeCount'> {
-  const batches = reader.compactArray((): StateBatch => {
-    const firstOffset = reader.int64();
-    const lastOffset = reader.int64();
-    const state = stateOf(reader.int8());
-    const deliveryCount = reader.int16();
-    const tags = reader.taggedFields();
-    const hold = tags.get(HOLD);
-    const death = tags.get(DEATH);
-    const priority = tags.get(ACKNOWLEDGED_PRIORITY);
-    const marks = tags.get(MARKS);
-    return {
-      firstOffset,
-      lastOffset,
-      state,
-      deliveryCount,
-      ...(hold && { hold: holdOf(new KafkaReader(hold)) }),
-      // A cause of a later version is still a reason for a dead letter.
-      ...(death && { death: deathCauses[new KafkaReader(death).int8()] ?? 'rejected' }),
-      ...(priority && { acknowledgedPriority: new KafkaReader(priority).int8() }),
-      ...(marks && { marks: new KafkaReader(marks).int8() }),
-    };
-  });
-  const completeCount = reader.taggedFields().get(COMPLETE_COUNT);
-  if (reader.left > 0) throw new MalformedRecord(`has ${reader.left} unexpected bytes at its end`);
-  return {
-    batches,
-    completeCount: completeCount === undefined ? -1 : new KafkaReader(completeCount).int32(),
-  };
-}
-
-const holdOf = (reader: KafkaReader): StoredHold => ({
-  timestampMs: reader.int64(),
-  waitMs: reader.int32(),
-  member: reader.string() || undefined,
-});
-
-function stateOf(code: number): StoredRecordState {
-  for (const state of Object.keys(stateCodes) as StoredRecordState[]) {
-    if (stateCodes[state] === code) return state;
-  }
-  throw new MalformedRecord(`has the unknown state ${code}`);
+function decodeStoredPage(id: SharePartitionId, value: Uint8Array | null): StoredPage | undefined {
+  const page = pageValue.decodeValue(value);
+  return page && { id, ...page, ...decodePage(page.bytes) };
 }
 
 const tooNew = (what: string): Failure =>

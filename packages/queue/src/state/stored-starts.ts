@@ -1,7 +1,9 @@
 // The record of `__share_group_state` with the recent starts of a group that has a rate limit. Kafka does not have it.
 
-import { KafkaReader, KafkaWriter, MalformedRecord } from '@tidemark/codec';
+import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import type { EncodedRecord } from '@tidemark/core';
+
+const { array, int64, string, struct } = storedTypes;
 
 export interface StoredStarts {
   /** When they were stored, in ms since the Unix epoch. */
@@ -23,33 +25,23 @@ export interface StartsRecord {
 export const STARTS_KEY = 10_100;
 const VALUE_VERSION = 0;
 
+const keyFormat = new StoredFormat(string, { isExtensible: true });
+const valueFormat = new StoredFormat(
+  struct({
+    timestampMs: int64,
+    grantedCount: int64,
+    starts: array(struct({ ageMs: int64, count: int64 }).inflexible()),
+  }),
+  { flexibleSince: 0, isExtensible: true },
+);
+
 export function encodeStartsRecord({ groupId, value }: StartsRecord): EncodedRecord {
-  const key = new KafkaWriter();
-  key.int16(STARTS_KEY);
-  key.string(groupId);
-  if (value === undefined) return { key: key.finish(), value: null };
-  const writer = new KafkaWriter();
-  writer.int16(VALUE_VERSION);
-  writer.int64(value.timestampMs);
-  writer.int64(value.grantedCount);
-  writer.compactArray(value.starts, ({ ageMs, count }) => {
-    writer.int64(ageMs);
-    writer.int64(count);
-  });
-  writer.taggedFields([]);
-  return { key: key.finish(), value: writer.finish() };
+  return { key: keyFormat.encode(groupId, STARTS_KEY), value: valueFormat.encodeValue(value, VALUE_VERSION) };
 }
 
-/** `key` is positioned after its type. Throws `MalformedRecord`. */
-export function decodeStartsRecord(key: KafkaReader, value: Uint8Array | null): StartsRecord {
-  const groupId = key.string();
-  if (value === null) return { type: 'starts', groupId, value: undefined };
-  const reader = new KafkaReader(value);
-  const version = reader.int16();
+/** Throws `MalformedRecord`. */
+export function decodeStartsRecord(key: Uint8Array, value: Uint8Array | null): StartsRecord {
+  const version = value === null ? VALUE_VERSION : versionOf(value);
   if (version !== VALUE_VERSION) throw new MalformedRecord(`has starts of the unknown version ${version}`);
-  const timestampMs = reader.int64();
-  const grantedCount = reader.int64();
-  const starts = reader.compactArray(() => ({ ageMs: reader.int64(), count: reader.int64() }));
-  reader.taggedFields();
-  return { type: 'starts', groupId, value: { timestampMs, starts, grantedCount } };
+  return { type: 'starts', groupId: keyFormat.decode(key), value: valueFormat.decodeValue(value) };
 }

@@ -1,6 +1,7 @@
 // LogService.InitProducerId: assigns an ID and epoch to an idempotent producer. With a transactional ID, the coordinator fences earlier
 // producers and aborts their open transaction.
 
+import { retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { isFailure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import {
   failureDetail,
@@ -13,32 +14,44 @@ import type { BrokerContext } from '../../node.ts';
 import { defineRequest, type Call } from '../../request.ts';
 import { asked } from '../transactions/transaction-requests.ts';
 
+interface Request extends InitProducerIdRequestOutput {
+  /** How long to wait for a coordinator that is loading, in ms. Default: 0, for clients that retry quietly. */
+  readonly loadingWaitMs?: number;
+}
+
+const LOADING_BACKOFF_MS = 25;
+
 export const initProducerId = defineRequest({
   name: 'InitProducerId',
   allow: {
     ...onTransactionalId('write'),
     ifUnnamed: { kind: 'clusterOrTopic', operation: 'idempotent-write', onTopic: 'write', error: 'error' },
   },
-  async handle(
-    context: BrokerContext,
-    request: InitProducerIdRequestOutput,
-    call: Call,
-  ): Promise<InitProducerIdResponse> {
+  async handle(context: BrokerContext, request: Request, call: Call): Promise<InitProducerIdResponse> {
     const { transactionalId, transactionTimeoutMs, producerId = -1, producerEpoch = -1 } = request;
+    const sleeper = new Sleeper(context.clock);
+    const whileLoading: RetryPolicy = {
+      firstMs: LOADING_BACKOFF_MS,
+      maxMs: LOADING_BACKOFF_MS,
+      timeoutMs: request.loadingWaitMs ?? 0,
+      isRetriable: ({ error }) => error === 'COORDINATOR_LOAD_IN_PROGRESS' && !call.isOver,
+    };
     if (transactionalId === '') {
-      const id = await context.producerIds.next();
+      const id = await retry(sleeper, whileLoading, () => context.producerIds.next());
       return isFailure(id)
         ? { error: failureDetail(id), producerId: -1, producerEpoch: -1 }
         : { producerId: id, producerEpoch: 0 };
     }
     const expected = { producerId: producerId as ProducerId, producerEpoch: producerEpoch as ProducerEpoch };
-    const answer = await asked<'initProducerId'>(context, call, {
-      type: 'initProducerId',
-      transactionalId: transactionalId as TransactionalId,
-      timeoutMs: transactionTimeoutMs,
-      expected: producerId < 0 ? undefined : expected,
-      keepPrepared: request.keepPreparedTxn,
-    });
+    const answer = await retry(sleeper, whileLoading, () =>
+      asked<'initProducerId'>(context, call, {
+        type: 'initProducerId',
+        transactionalId: transactionalId as TransactionalId,
+        timeoutMs: transactionTimeoutMs,
+        expected: producerId < 0 ? undefined : expected,
+        keepPrepared: request.keepPreparedTxn,
+      }),
+    );
     if (!answer.ok) return { error: failureDetail(answer), producerId: -1, producerEpoch: -1 };
     return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
   },

@@ -1,10 +1,12 @@
 // AlterConfigs, which replaces all overrides of a resource. Deprecated in Kafka in favor of IncrementalAlterConfigs, but still in use.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { configResource, resourceResult } from './config-resources.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const alterConfigs = api({
   key: 33,

@@ -1,13 +1,15 @@
 // AlterPartitionReassignments (KIP-455).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import { serve } from '../../server/handler.ts';
 import { checkItems } from '../checked-items.ts';
 import { errorOf, partitionErrors } from '../partition-error.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, string, struct } = kafkaTypes;
 
 export const alterPartitionReassignments = api({
   key: 45,

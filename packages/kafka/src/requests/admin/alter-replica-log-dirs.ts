@@ -2,11 +2,13 @@
 // exist. kafka-reassign-partitions.sh names the directories when it rolls back a reassignment.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct } = kafkaTypes;
 
 export const alterReplicaLogDirs = api({
   key: 34,

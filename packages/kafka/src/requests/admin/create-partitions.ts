@@ -1,10 +1,12 @@
 // CreatePartitions.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { mutationError } from './mutation-error.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, string, struct } = kafkaTypes;
 
 export const createPartitions = api({
   key: 37,

@@ -1,6 +1,7 @@
 // CreateTopics.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { CreateTopicResult } from '@tidemark/messages';
 import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
@@ -8,7 +9,8 @@ import { checkItems } from '../checked-items.ts';
 import { configEntry, configResource, TOPIC } from './config-resources.ts';
 import { mutationError } from './mutation-error.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct, uuid } = kafkaTypes;
 
 export const createTopics = api({
   key: 19,

@@ -1,12 +1,14 @@
 // DeleteRecords.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { partitionError } from '../partition-error.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const deleteRecords = api({
   key: 21,

@@ -1,10 +1,12 @@
 // DeleteTopics, by name and from version 6 on also by ID.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { mutationError } from './mutation-error.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const deleteTopics = api({
   key: 20,

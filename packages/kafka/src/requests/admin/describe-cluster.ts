@@ -1,12 +1,14 @@
 // DescribeCluster (KIP-700).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import { errorCode, serve } from '../../server/handler.ts';
 import { clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { brokersOf, controllerFor } from '../brokers.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const describeCluster = api({
   key: 60,

@@ -1,6 +1,7 @@
 // DescribeConfigs.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import {
   BROKER_LOGGER,
@@ -11,7 +12,8 @@ import {
 } from './config-resources.ts';
 import { distinct, lastOfEach } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const describeConfigs = api({
   key: 32,

@@ -1,9 +1,11 @@
 // DescribeLogDirs: the log directory of this broker and the sizes of its replicas.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const describeLogDirs = api({
   key: 35,

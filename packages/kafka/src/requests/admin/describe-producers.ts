@@ -1,11 +1,13 @@
 // DescribeProducers (KIP-664).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, serve } from '../../server/handler.ts';
 import { errorOf, partitionError } from '../partition-error.ts';
 import { distinct, partitionKey } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const describeProducers = api({
   key: 61,

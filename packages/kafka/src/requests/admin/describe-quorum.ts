@@ -1,12 +1,14 @@
 // DescribeQuorum (KIP-595, KIP-836, KIP-853).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { QuorumReplica } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct, uint16, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct, uint16, uuid } = kafkaTypes;
 
 export const describeQuorum = api({
   key: 55,

@@ -1,12 +1,14 @@
 // DescribeTopicPartitions (KIP-966): topics in the order of their names, in pages.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable, TidemarkError } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
 import { errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const describeTopicPartitions = api({
   key: 75,

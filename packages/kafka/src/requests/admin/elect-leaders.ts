@@ -1,11 +1,13 @@
 // ElectLeaders (KIP-460).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, serve } from '../../server/handler.ts';
 import { partitionErrors } from '../partition-error.ts';
 import { distinct, partitionKey } from '../repeats.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const electLeaders = api({
   key: 43,

@@ -1,13 +1,15 @@
 // IncrementalAlterConfigs (KIP-339).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { ConfigChangeOutput } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { checkItems } from '../checked-items.ts';
 import { configResource, resourceResult } from './config-resources.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const incrementalAlterConfigs = api({
   key: 44,

@@ -2,10 +2,12 @@
 // have.
 
 import { requests, groupsWithVisibleConfigs } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, serve } from '../../server/handler.ts';
 import { BROKER, GROUP, TOPIC } from './config-resources.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const listConfigResources = api({
   key: 74,

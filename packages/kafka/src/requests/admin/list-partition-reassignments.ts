@@ -1,10 +1,12 @@
 // ListPartitionReassignments (KIP-455).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct } = kafkaTypes;
 
 export const listPartitionReassignments = api({
   key: 46,

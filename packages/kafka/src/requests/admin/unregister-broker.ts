@@ -1,10 +1,12 @@
 // UnregisterBroker (KIP-631).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { api } from '../../wire/api.ts';
-import { int16, int32, string } from '../../wire/schema.ts';
+
+const { int16, int32, string } = kafkaTypes;
 
 export const unregisterBroker = api({
   key: 64,

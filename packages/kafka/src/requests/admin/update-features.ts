@@ -2,10 +2,12 @@
 // their level.
 
 import { requests, METADATA_FEATURE } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const updateFeatures = api({
   key: 57,

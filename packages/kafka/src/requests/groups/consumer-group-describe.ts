@@ -1,6 +1,7 @@
 // ConsumerGroupDescribe: groups with the new protocol (KIP-848).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import {
   errorDetail,
   type DescribedMember,
@@ -11,7 +12,8 @@ import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { distinct } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int8, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int8, string, struct, uuid } = kafkaTypes;
 
 export const consumerGroupDescribe = api({
   key: 69,

@@ -4,12 +4,14 @@
 // once.
 
 import { requests, configuredHeartbeatMs } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const consumerGroupHeartbeat = api({
   key: 68,

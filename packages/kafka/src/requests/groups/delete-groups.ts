@@ -1,9 +1,11 @@
 // DeleteGroups.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct } = kafkaTypes;
 
 export const deleteGroups = api({
   key: 42,

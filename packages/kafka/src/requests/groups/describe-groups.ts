@@ -1,6 +1,7 @@
 // DescribeGroups.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { GroupDescription } from '@tidemark/messages';
 import { errorCode, serve } from '../../server/handler.ts';
@@ -8,7 +9,8 @@ import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { ofType } from './consumer-group-describe.ts';
 import { distinct } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, bytes, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, bytes, int16, int32, string, struct } = kafkaTypes;
 
 export const describeGroups = api({
   key: 15,

@@ -1,10 +1,12 @@
 // FindCoordinator. Since version 4, a request names several groups.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorDetail, type Coordinator, type WireError } from '@tidemark/messages';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const findCoordinator = api({
   key: 10,

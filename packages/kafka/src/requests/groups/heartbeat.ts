@@ -1,10 +1,12 @@
 // Heartbeat.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { int16, int32, string } from '../../wire/schema.ts';
+
+const { int16, int32, string } = kafkaTypes;
 
 export const heartbeat = api({
   key: 12,

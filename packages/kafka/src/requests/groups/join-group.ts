@@ -1,10 +1,12 @@
 // JoinGroup. Responses have no throttle time: kafka-python would take it for a lost connection and join again without end.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import type { JoinGroupResponse } from '@tidemark/messages';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, bytes, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, bytes, int16, int32, string, struct } = kafkaTypes;
 
 export const joinGroup = api({
   key: 11,

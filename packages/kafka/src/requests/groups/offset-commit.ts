@@ -1,12 +1,14 @@
 // OffsetCommit. Topics are identified by ID from version 10 on, before by name. Only versions up to 4 have a retention time (KIP-211).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type CommitOffsetsResponse } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
 export const offsetCommit = api({
   key: 8,

@@ -1,10 +1,12 @@
 // OffsetDelete.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, serve } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct } = kafkaTypes;
 
 export const offsetDelete = api({
   key: 47,

@@ -2,12 +2,14 @@
 
 import { checkDuplicates, requests } from '@tidemark/api';
 import { sleep } from '@tidemark/async';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
 import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
 import { distinct, partitionKey } from '../repeats.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int64, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
 export const offsetFetch = api({
   key: 9,

@@ -1,13 +1,15 @@
 // ShareGroupDescribe: share groups (KIP-932).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import type { DescribedMember, GroupDescription } from '@tidemark/messages';
 import { errorCode, serve } from '../../server/handler.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { assignmentAnswer, ofType } from './consumer-group-describe.ts';
 import { distinct } from '../repeats.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const shareGroupDescribe = api({
   key: 77,

@@ -1,12 +1,14 @@
 // ShareGroupHeartbeat (KIP-932).
 
 import { requests, configuredHeartbeatMs } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { WireError } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
 export const shareGroupHeartbeat = api({
   key: 76,

@@ -1,12 +1,14 @@
 // DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932).
 
 import { requests, type BrokerContext } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 import type { ShareGroupOffset, WireError } from '@tidemark/messages';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { lastOfEach, partitionKey } from '../repeats.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
 export const alterShareGroupOffsets = api({
   key: 91,

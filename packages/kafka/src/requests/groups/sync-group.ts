@@ -1,10 +1,12 @@
 // SyncGroup.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, bytes, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, bytes, int16, int32, string, struct } = kafkaTypes;
 
 export const syncGroup = api({
   key: 14,

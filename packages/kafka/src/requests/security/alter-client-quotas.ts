@@ -1,11 +1,13 @@
 // AlterClientQuotas (KIP-546).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { entityOf, entityProblem } from './quota-entities.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, float64, int16, int32, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, float64, int16, int32, string, struct } = kafkaTypes;
 
 export const alterClientQuotas = api({
   key: 49,

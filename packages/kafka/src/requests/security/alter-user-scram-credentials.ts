@@ -1,13 +1,15 @@
 // AlterUserScramCredentials (KIP-554). Clients send the salted password, from which the stored keys are computed.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { isScramMechanism } from '@tidemark/core';
 import { scramVerifierOf } from '@tidemark/net';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { mechanismOf } from './scram-mechanisms.ts';
 import { api } from '../../wire/api.ts';
-import { array, bytes, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, bytes, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const alterUserScramCredentials = api({
   key: 51,

@@ -1,12 +1,14 @@
 // CreateAcls.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { aclOf } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const createAcls = api({
   key: 30,

@@ -1,6 +1,7 @@
 // DeleteAcls.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type { AclOutput } from '@tidemark/messages';
 import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
@@ -8,7 +9,8 @@ import { errorOf } from '../partition-error.ts';
 import { aclCodes, aclSelectionOf, type AclSelection } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const deleteAcls = api({
   key: 31,

@@ -1,12 +1,14 @@
 // DescribeAcls.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { byTopic, serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { aclCodes, aclSelectionOf } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const describeAcls = api({
   key: 29,

@@ -1,13 +1,15 @@
 // DescribeClientQuotas (KIP-546).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { QuotaEntity } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { componentsOf, fieldOf } from './quota-entities.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, float64, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, float64, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const describeClientQuotas = api({
   key: 48,

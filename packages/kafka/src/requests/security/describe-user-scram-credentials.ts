@@ -1,12 +1,14 @@
 // DescribeUserScramCredentials (KIP-554).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { byTopic, serve } from '../../server/handler.ts';
 import { errorOf } from '../partition-error.ts';
 import { mechanismCode } from './scram-mechanisms.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
 export const describeUserScramCredentials = api({
   key: 50,

@@ -1,9 +1,11 @@
 // SaslAuthenticate: one message of the exchange that SaslHandshake has started. After an error, the connection is closed.
 
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable, TidemarkError } from '@tidemark/core';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { bytes, int16, int64, string } from '../../wire/schema.ts';
+
+const { bytes, int16, int64, string } = kafkaTypes;
 
 export const saslAuthenticate = api({
   key: 36,

@@ -1,9 +1,11 @@
 // SaslHandshake: selects the mechanism. The client then sends its messages in SaslAuthenticate requests, or bare after version 0.
 
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, string } from '../../wire/schema.ts';
+
+const { array, int16, string } = kafkaTypes;
 
 export const saslHandshake = api({
   key: 17,

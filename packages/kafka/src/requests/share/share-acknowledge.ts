@@ -1,12 +1,14 @@
 // ShareAcknowledge. The last request of a session also releases the records that the member still holds.
 
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { leaderEndpoints } from '../leaders.ts';
 import { acknowledge, acknowledgedIn, leaderOf, memberOf } from './acknowledgements.ts';
 import { partitionError } from '../partition-error.ts';
 import { api } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int64, int8, string, struct, uuid } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, int8, string, struct, uuid } = kafkaTypes;
 
 export const shareAcknowledge = api({
   key: 79,

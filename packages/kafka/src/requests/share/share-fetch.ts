@@ -2,6 +2,7 @@
 // applied before records are fetched.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { ShareAcknowledgeAnswer, ShareFetchAnswer, ShareFetchResponseAnswer } from '@tidemark/messages';
 import { byTopic, errorCode, errorCodeWithout, serve, type KafkaCall } from '../../server/handler.ts';
@@ -18,18 +19,8 @@ import {
 } from './acknowledgements.ts';
 import { partitionError } from '../partition-error.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import {
-  array,
-  boolean,
-  int16,
-  int32,
-  int64,
-  int8,
-  records,
-  string,
-  struct,
-  uuid,
-} from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
 
 export const shareFetch = api({
   key: 78,

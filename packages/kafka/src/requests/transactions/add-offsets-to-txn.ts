@@ -1,10 +1,12 @@
 // AddOffsetsToTxn.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
 import { api } from '../../wire/api.ts';
-import { int16, int32, int64, string } from '../../wire/schema.ts';
+
+const { int16, int32, int64, string } = kafkaTypes;
 
 export const addOffsetsToTxn = api({
   key: 25,

@@ -1,10 +1,12 @@
 // AddPartitionsToTxn. Clients use versions up to 3. Versions 4 and later name several transactions; in Kafka, only brokers send them.
 
 import { requests, type AddedPartitions } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, serve } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const addPartitionsToTxn = api({
   key: 24,

@@ -1,10 +1,12 @@
 // DescribeTransactions.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { kafkaState } from './list-transactions.ts';
 import { byTopic, errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const describeTransactions = api({
   key: 65,

@@ -1,10 +1,12 @@
 // EndTxn. Since version 5, the producer continues with the ID and epoch in the response (KIP-890).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { serve } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
 import { api } from '../../wire/api.ts';
-import { boolean, int16, int32, int64, string } from '../../wire/schema.ts';
+
+const { boolean, int16, int32, int64, string } = kafkaTypes;
 
 export const endTxn = api({
   key: 26,

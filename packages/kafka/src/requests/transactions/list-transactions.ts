@@ -2,11 +2,13 @@
 // expression of a client could block the broker.
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { transactionStates } from '@tidemark/transaction';
 import { errorCode, serve } from '../../server/handler.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const listTransactions = api({
   key: 66,

@@ -1,12 +1,14 @@
 // TxnOffsetCommit. Since version 5, the coordinator of the group adds it to the transaction (KIP-890).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type TxnOffsetCommitResponse, type WireError } from '@tidemark/messages';
 import { serve } from '../../server/handler.ts';
 import { topicResults } from '../groups/offset-results.ts';
 import { api } from '../../wire/api.ts';
-import { array, int16, int32, int64, string, struct } from '../../wire/schema.ts';
+
+const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const txnOffsetCommit = api({
   key: 28,

@@ -1,9 +1,11 @@
 // WriteTxnMarkers, with which Kafka's Admin client aborts a hanging transaction (KIP-664).
 
 import { requests } from '@tidemark/api';
+import { kafkaTypes } from '@tidemark/codec';
 import { errorCodeWithout, serve } from '../../server/handler.ts';
 import { api, type RequestOf } from '../../wire/api.ts';
-import { array, boolean, int16, int32, int64, int8, string, struct } from '../../wire/schema.ts';
+
+const { array, boolean, int16, int32, int64, int8, string, struct } = kafkaTypes;
 
 export const writeTxnMarkers = api({
   key: 27,

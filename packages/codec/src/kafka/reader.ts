@@ -1,9 +1,9 @@
 // Reads Kafka's primitive types from a received message. Every length and count is checked against the remaining bytes before anything is
 // allocated.
 
-import { decodeUtf8Strict, readInt16, readInt32, readInt64, uuidCache } from '@tidemark/core';
+import { decodeUtf8Strict, readInt16, readInt32, readInt64, readUuid, uuidCache } from '@tidemark/core';
 
-/** The message is malformed. The connection cannot be used any further, because the meaning of its bytes is unknown. */
+/** The message is malformed. A connection cannot be used any further, because the meaning of its bytes is unknown. */
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
@@ -28,15 +28,21 @@ export const ZERO_UUID = 'A'.repeat(22);
 const TWO_TO_32 = 2 ** 32;
 /** Messages with more elements bypass the cache of UUIDs, because a miss is expensive. */
 const MAX_CACHED_ITEMS = 100;
+/** Up to this length in bytes, ASCII is decoded faster character by character than with a call of the decoder. */
+const MAX_SHORT_STRING = 32;
+
+/** Little-endian, as the cache of UUIDs expects. */
+const readWord = (bytes: Uint8Array, at: number): number =>
+  bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 
 export class WireReader {
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
   readonly #end: number;
   #at: number;
   /** Shared by all parts of a message. */
   readonly #items: { count: number; limit: ItemLimit };
 
-  constructor(bytes: Buffer, items = { count: 0, limit: DEFAULT_LIMIT }) {
+  constructor(bytes: Uint8Array, items = { count: 0, limit: DEFAULT_LIMIT }) {
     this.#bytes = bytes;
     this.#at = 0;
     this.#end = bytes.length;
@@ -58,7 +64,7 @@ export class WireReader {
   }
 
   int8(): number {
-    return this.#bytes.readInt8(this.#take(1));
+    return (this.#bytes[this.#take(1)]! << 24) >> 24;
   }
 
   int16(): number {
@@ -66,7 +72,7 @@ export class WireReader {
   }
 
   uint16(): number {
-    return this.#bytes.readUInt16BE(this.#take(2));
+    return this.int16() & 0xffff;
   }
 
   int32(): number {
@@ -74,7 +80,7 @@ export class WireReader {
   }
 
   uint32(): number {
-    return this.#bytes.readUInt32BE(this.#take(4));
+    return this.int32() >>> 0;
   }
 
   /**
@@ -88,7 +94,8 @@ export class WireReader {
   }
 
   float64(): number {
-    return this.#bytes.readDoubleBE(this.#take(8));
+    const { buffer, byteOffset } = this.#bytes;
+    return new DataView(buffer, byteOffset + this.#take(8), 8).getFloat64(0);
   }
 
   /** An unsigned varint of at most 32 bits. */
@@ -113,36 +120,39 @@ export class WireReader {
     const bytes = this.#bytes;
     const text =
       this.#items.count > MAX_CACHED_ITEMS
-        ? bytes.toString('base64url', at, at + 16)
+        ? readUuid(bytes, at)
         : uuidCache.text(
-            bytes.readInt32LE(at),
-            bytes.readInt32LE(at + 4),
-            bytes.readInt32LE(at + 8),
-            bytes.readInt32LE(at + 12),
+            readWord(bytes, at),
+            readWord(bytes, at + 4),
+            readWord(bytes, at + 8),
+            readWord(bytes, at + 12),
           );
     return text === ZERO_UUID ? '' : text;
   }
 
   /** Returns a view of the received bytes. */
-  bytes(length: number): Buffer {
+  bytes(length: number): Uint8Array {
     const at = this.#take(length);
     return this.#bytes.subarray(at, at + length);
   }
 
   string(length: number): string {
+    if (length === 0) return '';
     const at = this.#take(length);
     const end = at + length;
-    let next = at;
-    while (next < end && this.#bytes[next]! < 0x80) next++;
-    // Decoding ASCII as Latin-1 is several times faster than the UTF-8 decoder.
-    if (next === end) return this.#bytes.toString('latin1', at, end);
+    if (length <= MAX_SHORT_STRING) {
+      const codes = new Array<number>(length);
+      let seen = 0;
+      for (let index = 0; index < length; index++) seen |= codes[index] = this.#bytes[at + index]!;
+      if (seen < 0x80) return String.fromCharCode(...codes);
+    }
     const text = decodeUtf8Strict(this.#bytes.subarray(at, end));
     if (text === undefined) throw new WireError('a string is not valid UTF-8');
     return text;
   }
 
   /** Reads `bytes`, a part of this message. Its elements count against the same limit. */
-  within(bytes: Buffer): WireReader {
+  within(bytes: Uint8Array): WireReader {
     return new WireReader(bytes, this.#items);
   }
 
