@@ -34,7 +34,7 @@ async function abort(other: number, released: Failure | undefined): Promise<read
     image: () => ({ topicByName: (name: string) => topics[name] }) as never,
     coordinator: { release: () => Promise.resolve(released) },
     partitions: {
-      partition: () => ({ checkLeader: () => undefined, log: { producer: () => OPEN } }) as never,
+      partition: () => ({ checkLeader: () => undefined, log: { producers: { get: () => OPEN } } }) as never,
       appendMarker: (_partition, marker) => {
         markers.push(marker);
         return Promise.resolve(undefined);
