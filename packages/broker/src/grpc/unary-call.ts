@@ -96,7 +96,7 @@ export function unaryCall<Context extends ProcessContext, Request, Response exte
  * Identifies a request in this node's log and in the response for an internal error. Uses the client's `x-request-id` if it is valid, or
  * else generates a random id when one is needed.
  */
-export const REQUEST_ID_KEY = 'x-request-id';
+const REQUEST_ID_KEY = 'x-request-id';
 
 /** Client ids are written to the log, so only short ids without special characters are accepted. */
 const PLAIN = /^[\w.:-]{1,64}$/;

@@ -97,6 +97,6 @@ export const peerName = (remoteAddress: string, remotePort: number | undefined):
   `${remoteAddress}:${remotePort}`;
 
 /** Checks that grpc-js still has an internal member. */
-export function requireInternal(isThere: boolean, member: string): asserts isThere {
+function requireInternal(isThere: boolean, member: string): asserts isThere {
   invariant(isThere, `@grpc/grpc-js has ${member}, which packages/grpc/src/grpc-internals uses`);
 }
