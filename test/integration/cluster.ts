@@ -117,7 +117,7 @@ export class Cluster {
     this.nodes = local.nodes.map((node) => new ClusterNode(node, this.#channel));
   }
 
-  /** Resolves when all nodes accept clients, except those that join later. */
+  /** Resolves when all nodes accept clients, except nodes with `joinsLater`. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     const listeners: ListenerName[] = ['CLIENT', 'PEER'];
     if (options.hasKafka === true) listeners.push('KAFKA');

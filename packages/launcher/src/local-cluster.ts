@@ -38,7 +38,7 @@ export interface NodeSpec extends Partial<ProcessOptions> {
 export interface LocalClusterOptions extends ProcessOptions {
   /** A number stands for the nodes 1 to N, each with both roles. */
   readonly nodes: number | readonly NodeSpec[];
-  /** Settings of all nodes. They override those that the cluster chooses. */
+  /** Settings of all nodes. They override the cluster's generated settings. */
   readonly settings?: ServerSettings;
   /** Default: CLIENT and PEER. A single node can do without PEER, and then gets no list of voters. */
   readonly listeners?: readonly ListenerName[];
@@ -122,7 +122,7 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves when all nodes accept clients, except those that join later. If it rejects, no node is left running. If another process takes
+   * Resolves when all nodes accept clients, except nodes with `joinsLater`. If it rejects, no node is left running. If another process takes
    * a port first, a cluster in a temporary directory starts again on other ports.
    */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {

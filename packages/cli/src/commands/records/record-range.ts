@@ -1,4 +1,4 @@
-// The options that select the records to read, and the note about those that were deleted.
+// The options that select the records to read, and the note about deleted records.
 import { requirePartitions } from '@tidemark/operations';
 import type { CommandContext } from '../../command-context.ts';
 import { parseCount } from '../../output/quantity.ts';
